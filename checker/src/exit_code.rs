@@ -1,16 +1,16 @@
 //! The verdicts and the exit codes of the program. Every layer may name them; only `verdict` decides that of a run.
 
-pub use quorate_terminal::BAD_ARGUMENTS;
+pub(crate) use quorate_terminal::BAD_ARGUMENTS;
 use serde::{Deserialize, Serialize};
 
 /// The program or the machine failed.
-pub const CHECKER_FAILED: u8 = 255;
+pub(crate) const CHECKER_FAILED: u8 = 255;
 
 /// The verdict on a file or a run, from the best to the worst. Several files or runs together have
 /// the worst of their verdicts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Verdict {
+pub(crate) enum Verdict {
     /// Some legal order explains all results, or the transactions are possible at the requested
     /// level.
     Valid,
@@ -35,7 +35,7 @@ impl Verdict {
     }
 
     /// The exit code of this verdict.
-    pub fn code(self) -> u8 {
+    pub(crate) fn code(self) -> u8 {
         match self {
             Verdict::Valid => 0,
             Verdict::Invalid => 1,
@@ -48,7 +48,7 @@ impl Verdict {
     }
 
     /// The name of this verdict, which is also its form in JSON.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Verdict::Valid => "valid",
             Verdict::Vacuous => "vacuous",

@@ -16,7 +16,7 @@ const REPETITION_MS: u64 = 100;
 const SIGNALS: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
 
 /// The exit codes that [`call_before_abrupt_end`] passes on.
-pub const ABRUPT_EXIT_CODES: [u8; 4] =
+pub(crate) const ABRUPT_EXIT_CODES: [u8; 4] =
     [CHECKER_FAILED, code_in_shell(SIGINT), code_in_shell(SIGTERM), code_in_shell(SIGHUP)];
 
 static BEFORE_ABRUPT_END: OnceLock<fn(u8)> = OnceLock::new();
@@ -25,10 +25,10 @@ static IS_WATCHED: AtomicBool = AtomicBool::new(false);
 /// SIGINT, SIGTERM and SIGHUP: the first one ends the load, the second one ends the program and its
 /// nodes.
 #[derive(Clone)]
-pub struct Interrupts(Arc<AtomicBool>);
+pub(crate) struct Interrupts(Arc<AtomicBool>);
 
 impl Interrupts {
-    pub fn watch() -> io::Result<Interrupts> {
+    pub(crate) fn watch() -> io::Result<Interrupts> {
         let flag = Arc::new(AtomicBool::new(false));
         for signal in SIGNALS {
             // SAFETY: the handler only reads a clock, changes an atomic number, calls the function
@@ -46,7 +46,7 @@ impl Interrupts {
     }
 
     /// Whether the first signal has arrived.
-    pub fn received(&self) -> bool {
+    pub(crate) fn received(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
@@ -54,7 +54,7 @@ impl Interrupts {
 /// Calls `function` with the exit code whenever a signal ends the program: the second one, or one
 /// that comes before [`Interrupts::watch`]. It runs in a signal handler, so it must not allocate,
 /// lock or panic.
-pub fn call_before_abrupt_end(function: fn(u8)) -> io::Result<()> {
+pub(crate) fn call_before_abrupt_end(function: fn(u8)) -> io::Result<()> {
     BEFORE_ABRUPT_END.get_or_init(|| function);
     for signal in SIGNALS {
         let end_unless_watched = move || {

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The name of the property that the core never panics.
-pub const NO_ASSERTION_FAILS: &str = "no assertion fails";
+pub(crate) const NO_ASSERTION_FAILS: &str = "no assertion fails";
 
 thread_local! {
     /// Whether this thread is running guarded code.
@@ -16,7 +16,7 @@ thread_local! {
 
 /// Suppresses the standard message of guarded panics, which are reported as violations. Any other panic in the
 /// core has no path, and is passed to `report` after its message.
-pub fn handle_panics(report: impl Fn() + Send + Sync + 'static) {
+pub(crate) fn handle_panics(report: impl Fn() + Send + Sync + 'static) {
     let default = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if GUARDED.get() {
@@ -34,7 +34,7 @@ pub fn handle_panics(report: impl Fn() + Send + Sync + 'static) {
 }
 
 /// Runs `run`. Returns a panic in it as a violation.
-pub fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, Violation> {
+pub(crate) fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, Violation> {
     let was_guarded = GUARDED.replace(true);
     let ran = catch_unwind(AssertUnwindSafe(run));
     GUARDED.set(was_guarded);

@@ -3,7 +3,7 @@
 
 use std::hash::{Hash, Hasher};
 
-pub fn hash_of(value: &impl Hash) -> u64 {
+pub(crate) fn hash_of(value: &impl Hash) -> u64 {
     let mut hasher = WordHasher::default();
     value.hash(&mut hasher);
     hasher.finish()
@@ -11,7 +11,7 @@ pub fn hash_of(value: &impl Hash) -> u64 {
 
 /// Mixes one 64-bit word at a time: multiply and fold, as in wyhash.
 #[derive(Clone, Copy, Default)]
-pub struct WordHasher(u64);
+pub(crate) struct WordHasher(u64);
 
 impl WordHasher {
     fn word(&mut self, word: u64) {

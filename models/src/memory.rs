@@ -1,16 +1,16 @@
 //! The memory that this process uses, and may use.
 
-pub fn held_bytes() -> u64 {
+pub(crate) fn held_bytes() -> u64 {
     kib("/proc/self/status", "VmRSS:")
 }
 
-pub fn peak_bytes() -> u64 {
+pub(crate) fn peak_bytes() -> u64 {
     kib("/proc/self/status", "VmHWM:")
 }
 
 /// Returns `requested_bytes`, but at most the memory that this process has plus 90% of the memory
 /// that is still available.
-pub fn available_bytes(requested_bytes: u64) -> u64 {
+pub(crate) fn available_bytes(requested_bytes: u64) -> u64 {
     match kib("/proc/meminfo", "MemAvailable:") {
         0 => requested_bytes,
         available => requested_bytes.min(held_bytes() + available / 10 * 9),

@@ -1,7 +1,7 @@
 //! Formats numbers for the terminal and for pages.
 
 /// Formats 1234567 as `1,234,567`.
-pub fn grouped(number: u64) -> String {
+pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut grouped = String::new();
     for (at, digit) in digits.chars().enumerate() {

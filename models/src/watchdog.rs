@@ -8,7 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 /// The name of the property.
-pub const STEP_ENDS: &str = "each step of the core ends";
+pub(crate) const STEP_ENDS: &str = "each step of the core ends";
 
 const INTERVAL: Duration = Duration::from_millis(100);
 /// A step takes microseconds. Intervals are counted in place of time, because the process may be suspended.
@@ -45,10 +45,10 @@ thread_local! {
 }
 
 /// A running step, which ends when this is dropped. Steps do not nest.
-pub struct Step(());
+pub(crate) struct Step(());
 
 impl Step {
-    pub fn start() -> Step {
+    pub(crate) fn start() -> Step {
         WORKER.with(|worker| worker.count.fetch_add(1, Ordering::Relaxed));
         Step(())
     }
@@ -61,12 +61,12 @@ impl Drop for Step {
 }
 
 /// Sets the arguments of `models` that repeat the work of this thread from now on.
-pub fn set_task(arguments: String) {
+pub(crate) fn set_task(arguments: String) {
     WORKER.with(|worker| *lock(&worker.task) = Some(arguments));
 }
 
 /// Starts the watchdog. It calls `report` at most once, with the task of the thread that hangs.
-pub fn start(report: impl FnOnce(Option<String>) + Send + 'static) {
+pub(crate) fn start(report: impl FnOnce(Option<String>) + Send + 'static) {
     thread::spawn(move || {
         loop {
             thread::sleep(INTERVAL);

@@ -22,7 +22,7 @@ pub const FORMAT_AGAIN: &str = "stop all nodes, move their data directories asid
 pub const MAKE_ROOM: &str = "make room, but delete no file of the data directory";
 
 /// Returns the steps for a node whose data is damaged, as sentences.
-pub fn lost_data(node: NodeId) -> String {
+pub(crate) fn lost_data(node: NodeId) -> String {
     format!("Delete nothing, and {}", replacement(node))
 }
 

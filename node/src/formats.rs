@@ -11,7 +11,7 @@ use std::path::Path;
 
 /// Fails if a segment or a snapshot in `dir` has a later format. A start writes to the log before it
 /// reads the snapshots, so this check must come first. Other faults are left to the readers of the files.
-pub fn refuse_later(dir: &Path) -> Result<(), Failure> {
+pub(crate) fn refuse_later(dir: &Path) -> Result<(), Failure> {
     for name in Disk.list(dir).unwrap_or_default() {
         let file = dir.join(&name);
         match name.split_once('-').zip(name.rsplit_once('.')) {
@@ -41,7 +41,7 @@ fn later(file: &Path, magic: &[u8; 8], current: u16) -> Option<u16> {
 }
 
 /// Writes the message for a file that has another format than the `expected` one.
-pub fn describe<V: Ord + fmt::Display>(
+pub(crate) fn describe<V: Ord + fmt::Display>(
     f: &mut fmt::Formatter<'_>,
     file: &Path,
     found: V,
@@ -55,7 +55,11 @@ pub fn describe<V: Ord + fmt::Display>(
 }
 
 /// As [`describe`], for the file `identity`.
-pub fn describe_identity(f: &mut fmt::Formatter<'_>, file: &Path, found: u32) -> fmt::Result {
+pub(crate) fn describe_identity(
+    f: &mut fmt::Formatter<'_>,
+    file: &Path,
+    found: u32,
+) -> fmt::Result {
     if found != migration::IDENTITY_FORMAT {
         return describe(f, file, found, identity::FORMAT);
     }

@@ -29,7 +29,7 @@ const KEPT: Duration = Duration::from_secs(600);
 const FILE_BYTES_MIN: u64 = 4 << 20;
 
 /// The files of one data directory.
-pub struct Files {
+pub(crate) struct Files {
     dir: PathBuf,
     /// The first and the last revision of each, and when it was written or found; oldest first.
     spans: VecDeque<(Revision, Revision, Instant)>,
@@ -37,7 +37,7 @@ pub struct Files {
 }
 
 impl Files {
-    pub fn open(dir: &Path) -> io::Result<Files> {
+    pub(crate) fn open(dir: &Path) -> io::Result<Files> {
         let span = |name: String| parse(&name).map(|(first, last)| (first, last, Instant::now()));
         let mut spans = Vec::from_iter(Disk.list(dir)?.into_iter().filter_map(span));
         spans.sort();
@@ -45,7 +45,7 @@ impl Files {
     }
 
     /// Extends the history of `store` by the revisions in the files, while it has room.
-    pub fn load(&self, store: &mut Store) {
+    pub(crate) fn load(&self, store: &mut Store) {
         let limit_bytes = store.view().map_or(0, |view| view.history_bytes().1);
         let Some(mut earlier) = Earlier::of(store) else { return };
         for &(first, last, _) in self.spans.iter().rev() {
@@ -79,7 +79,7 @@ impl Files {
 
     /// Writes the revisions that a restart needs beside an image of `view`, and that no file has.
     /// `is_urgent`: whether to write without pauses for the log.
-    pub fn save(&mut self, view: View<'_>, is_urgent: &AtomicBool) {
+    pub(crate) fn save(&mut self, view: View<'_>, is_urgent: &AtomicBool) {
         let saved = self.spans.back().map_or(0, |(_, last, _)| *last);
         let (first, last) = view.earlier_revisions().into_inner();
         let first = first.max(saved + 1).max(self.oldest);
@@ -93,7 +93,7 @@ impl Files {
     }
 
     /// Removes the files that are old, or end before the revision `oldest`. No earlier revision is saved from now on.
-    pub fn retire(&mut self, oldest: Revision, now: Instant) {
+    pub(crate) fn retire(&mut self, oldest: Revision, now: Instant) {
         self.oldest = oldest;
         let is_over =
             |(_, last, since): &mut (_, Revision, Instant)| *last < oldest || now > *since + KEPT;
@@ -144,7 +144,7 @@ fn name(first: Revision, last: Revision) -> String {
 }
 
 /// Returns the first and the last revision of the file with this name; none for any other file.
-pub fn parse(name: &str) -> Option<(Revision, Revision)> {
+pub(crate) fn parse(name: &str) -> Option<(Revision, Revision)> {
     let (first, last) = name.strip_prefix("history-")?.strip_suffix(".bin")?.split_once('-')?;
     Some((first.parse().ok()?, last.parse().ok()?))
 }

@@ -65,14 +65,14 @@ use std::path::{Path, PathBuf};
 pub use stored::Stored;
 
 /// The version of the format of the file `identity`.
-pub const FORMAT: u32 = 6;
+pub(crate) const FORMAT: u32 = 6;
 
 pub(crate) const FILE: &str = "identity";
 const LOCK: &str = "lock";
 
 /// Returns a random number that identifies a new data directory. Fails if the operating system has
 /// no random numbers.
-pub fn random_disk() -> io::Result<DiskId> {
+pub(crate) fn random_disk() -> io::Result<DiskId> {
     loop {
         let id = getrandom::u32().map_err(io::Error::other)?;
         if id != 0 {
@@ -179,12 +179,6 @@ impl<S: Storage> DataDir<S> {
         let lock = lock(path)?;
         let dir = DataDir::load(storage, path, identity)?;
         Ok(DataDir { _lock: Some(lock), ..dir })
-    }
-
-    /// Opens and locks a data directory, whichever node it belongs to.
-    pub fn open_any(storage: S, path: &Path) -> Result<DataDir<S>, Refused> {
-        let Record { identity, .. } = read(&storage, path)?.record;
-        DataDir::open(storage, path, &identity)
     }
 
     /// Opens a data directory without locking it. Fails if it does not belong to `expected`.
@@ -384,7 +378,7 @@ impl Record {
     }
 
     /// As [`Record::renew`], with a random number from the caller.
-    pub fn renew_with(&mut self, random: u32) {
+    pub(crate) fn renew_with(&mut self, random: u32) {
         if self.next == self.version {
             self.next = self.version.successor(random);
         }

@@ -29,7 +29,7 @@ mod histogram;
 mod page;
 pub(crate) mod process;
 
-pub use crate::server::probe::{Probe, Unresponsive};
+pub use crate::server::probe::Probe;
 pub use endpoint::Endpoint;
 pub use histogram::Histogram;
-pub use page::{CONTENT_TYPE, Family, Kind, Page};
+pub use page::{CONTENT_TYPE, Kind, Page};

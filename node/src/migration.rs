@@ -21,12 +21,14 @@
 //! them at once, and any majority serves, even if another founder never returns. A directory that
 //! is formatted later has a random number, so it cannot vote in the place of a lost one.
 
+mod log;
+
 use crate::identity::{self, DiskId, Identity, Known, Record, Version};
 use crate::protocol::{Durable, GroupId, Image, Index, NodeId};
 use crate::server::Failure;
 use crate::snapshot::{self, Images, Unusable};
 use crate::storage::{self, NewFile, Storage};
-use crate::wal::{Options, Position, format_1};
+use crate::wal::{Options, Position};
 use quorate_client::wire::first_word;
 use std::collections::BTreeMap;
 use std::io;
@@ -44,7 +46,7 @@ const PIECE_BYTES: usize = 1 << 20;
 pub fn migrate<S: Storage>(storage: &S, dir: &Path, expected: &Identity) -> Result<(), Failure> {
     let Some(mut record) = read_identity(storage, dir)? else { return Ok(()) };
     identity::check_owner(&record.identity, expected, dir).map_err(Failure::Dir)?;
-    let log = format_1::read(storage, dir, Options::new(record.node(), record.log));
+    let log = log::read(storage, dir, Options::new(record.node(), record.log));
     let log = log.map_err(Failure::Log)?;
     info!("converting the data directory of an earlier release");
     let steps = prepare(storage, dir, &mut record, &log).inspect_err(|_| {
@@ -67,12 +69,12 @@ fn prepare<S: Storage>(
     storage: &S,
     dir: &Path,
     record: &mut Record,
-    log: &format_1::Content,
+    log: &log::Content,
 ) -> Result<[Vec<String>; 3], Failure> {
     storage::remove_unfinished(storage, dir).map_err(failed)?;
     let (mut segments, mut snapshots, mut end) = (Vec::new(), Vec::new(), log.end);
     if let Some(old) = log.end.filter(|_| log.is_old) {
-        let written = format_1::write_replacement(storage, dir, record.node(), &log.groups, old);
+        let written = log::write_replacement(storage, dir, record.node(), &log.groups, old);
         let (name, position) = written.map_err(failed)?;
         segments.push(name);
         end = Some(position);
@@ -177,7 +179,7 @@ pub(crate) fn read_log<S: Storage>(
     dir: &Path,
     record: &Record,
 ) -> Result<BTreeMap<GroupId, Durable>, Failure> {
-    let log = format_1::read(storage, dir, Options::new(record.node(), record.log));
+    let log = log::read(storage, dir, Options::new(record.node(), record.log));
     Ok(log.map_err(Failure::Log)?.groups)
 }
 

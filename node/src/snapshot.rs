@@ -86,7 +86,7 @@ impl<S: Storage> Images<S> {
     /// As [`Images::save`], for an image from a peer, which may be malformed: `read` parses it, and
     /// it is saved only if that succeeds. Also returns the result of `read`. Does not pause for the
     /// log, because until the image is saved, the group tolerates fewer failures.
-    pub fn save_if_read<T>(
+    pub(crate) fn save_if_read<T>(
         &self,
         group: GroupId,
         index: Index,

@@ -37,12 +37,11 @@
 
 pub(crate) mod batcher;
 pub mod format;
-pub(crate) mod format_1;
 mod group;
 mod locations;
 mod options;
 mod refused;
-mod replay;
+pub(crate) mod replay;
 pub(crate) mod segments;
 mod syncs;
 mod thread;
@@ -59,7 +58,7 @@ pub(crate) use segments::{RESERVE, number as segment_number};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-pub use syncs::SyncTimes;
+pub(crate) use syncs::SyncTimes;
 pub use thread::Waker;
 pub(crate) use thread::Writer;
 
@@ -155,12 +154,6 @@ impl<S: Storage> Wal<S> {
     /// Returns the size of the log, as of the latest call of another method.
     pub fn size(&self) -> Size {
         self.batcher.size()
-    }
-
-    /// Returns the durations of syncs since [`Wal::into_background`]; none if that was never
-    /// called.
-    pub fn sync_times(&self) -> Option<SyncTimes> {
-        self.writer.syncs()
     }
 
     /// Writes what was appended, waits until it is durable, and writes a mark that covers the whole

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::gossip::Gossip;
 use crate::node::Node;
 
-pub struct Eventual {
+pub(crate) struct Eventual {
     pub gossip: Gossip,
     /// Number of the facts that `registers` contains.
     applied: usize,
@@ -18,11 +18,11 @@ pub struct Eventual {
 }
 
 impl Eventual {
-    pub fn new(node: &Node) -> Eventual {
+    pub(crate) fn new(node: &Node) -> Eventual {
         Eventual { gossip: Gossip::new(node), applied: 0, registers: BTreeMap::new(), clock: 0 }
     }
 
-    pub fn handle(&mut self, node: &mut Node, message: &Json) {
+    pub(crate) fn handle(&mut self, node: &mut Node, message: &Json) {
         let (body, facts) = (&message["body"], &self.gossip.facts);
         let is_dropped = node.has("drops") && node.count().is_multiple_of(3);
         let reply = match (body["type"].as_str().unwrap_or_default(), node.workload()) {

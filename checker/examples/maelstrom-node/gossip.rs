@@ -17,7 +17,7 @@ const FILE: &str = "facts.jsonl";
 const PATIENCE: u32 = 5;
 
 #[derive(Default)]
-pub struct Gossip {
+pub(crate) struct Gossip {
     /// In the order in which they became known here.
     pub facts: Vec<Json>,
     known: BTreeSet<String>,
@@ -34,7 +34,7 @@ struct Peer {
 }
 
 impl Gossip {
-    pub fn new(node: &Node) -> Gossip {
+    pub(crate) fn new(node: &Node) -> Gossip {
         let mut gossip = Gossip::default();
         if node.has("durable") {
             let stored = fs::read_to_string(FILE).unwrap_or_default();
@@ -45,7 +45,7 @@ impl Gossip {
         gossip
     }
 
-    pub fn add(&mut self, fact: Json) {
+    pub(crate) fn add(&mut self, fact: Json) {
         if self.known.insert(fact.to_string()) {
             if let Some(file) = &mut self.file {
                 // The first line end finishes a line that a crash has cut.
@@ -57,11 +57,11 @@ impl Gossip {
     }
 
     /// Whether a neighbour seems to be cut off.
-    pub fn is_cut_off(&self) -> bool {
+    pub(crate) fn is_cut_off(&self) -> bool {
         self.peers.values().any(|peer| peer.waited > PATIENCE)
     }
 
-    pub fn handle(&mut self, node: &mut Node, message: &Json) {
+    pub(crate) fn handle(&mut self, node: &mut Node, message: &Json) {
         let (body, src) = (&message["body"], message["src"].as_str().expect("a sender"));
         if body["type"] == "gossip" {
             body["facts"].as_array().into_iter().flatten().for_each(|fact| self.add(fact.clone()));
@@ -75,7 +75,7 @@ impl Gossip {
         }
     }
 
-    pub fn tick(&mut self, node: &mut Node) {
+    pub(crate) fn tick(&mut self, node: &mut Node) {
         let hub = node.ids.first().filter(|_| !node.has("keeps-quiet"));
         let mut neighbours = match hub {
             Some(hub) if *hub == node.id => node.ids[1..].to_vec(),

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde_json::{Value as Json, json};
 
 #[derive(Default)]
-pub struct Node {
+pub(crate) struct Node {
     pub id: String,
     /// All nodes; none before `init`.
     pub ids: Vec<String>,
@@ -18,36 +18,36 @@ pub struct Node {
 }
 
 impl Node {
-    pub fn new(arguments: Vec<String>) -> Node {
+    pub(crate) fn new(arguments: Vec<String>) -> Node {
         Node { arguments, ..Node::default() }
     }
 
-    pub fn init(&mut self, body: &Json) {
+    pub(crate) fn init(&mut self, body: &Json) {
         self.id = body["node_id"].as_str().expect("an id").to_string();
         self.ids = serde_json::from_value(body["node_ids"].clone()).expect("a list of ids");
     }
 
-    pub fn workload(&self) -> &str {
+    pub(crate) fn workload(&self) -> &str {
         self.arguments.first().expect("the first argument is the workload")
     }
 
     /// Whether this word is among the arguments.
-    pub fn has(&self, word: &str) -> bool {
+    pub(crate) fn has(&self, word: &str) -> bool {
         self.arguments.iter().any(|argument| argument == word)
     }
 
     /// Returns a number that this process has not used yet.
-    pub fn count(&mut self) -> u64 {
+    pub(crate) fn count(&mut self) -> u64 {
         self.count += 1;
         self.count
     }
 
-    pub fn send(&mut self, dest: &str, body: &Json) {
+    pub(crate) fn send(&mut self, dest: &str, body: &Json) {
         self.output += &format!("{}\n", json!({ "src": self.id, "dest": dest, "body": body }));
     }
 
     /// Sends a reply, by default with the type of a success.
-    pub fn reply(&mut self, request: &Json, mut body: Json) {
+    pub(crate) fn reply(&mut self, request: &Json, mut body: Json) {
         if body["type"].is_null() {
             body["type"] =
                 format!("{}_ok", request["body"]["type"].as_str().unwrap_or_default()).into();
@@ -60,14 +60,14 @@ impl Node {
     }
 
     /// Sends the stored reply to a request again. Returns whether there is one.
-    pub fn repeat_reply(&mut self, request: &Json) -> bool {
+    pub(crate) fn repeat_reply(&mut self, request: &Json) -> bool {
         let Some(body) = self.replies.remove(&identity(request)) else { return false };
         self.reply(request, body);
         true
     }
 
     /// Prints the messages. Those that are left in a buffer never arrive.
-    pub fn flush(&mut self) {
+    pub(crate) fn flush(&mut self) {
         let (mut out, output) = (io::stdout(), std::mem::take(&mut self.output));
         out.write_all(output.as_bytes()).and_then(|()| out.flush()).expect("the checker reads");
     }

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use crate::node::Node;
 
 #[derive(Default)]
-pub struct Single {
+pub(crate) struct Single {
     /// The logs of `kafka`, or the lists of transactions.
     lists: BTreeMap<String, Vec<Json>>,
     committed: BTreeMap<String, u64>,
@@ -18,11 +18,11 @@ pub struct Single {
 }
 
 impl Single {
-    pub fn pass_to_service(&mut self, node: &mut Node, message: &Json) {
+    pub(crate) fn pass_to_service(&mut self, node: &mut Node, message: &Json) {
         self.pass_on(node, if node.has("reads-stale") { "seq-kv" } else { "lin-kv" }, message);
     }
 
-    pub fn handle(&mut self, node: &mut Node, message: &Json) {
+    pub(crate) fn handle(&mut self, node: &mut Node, message: &Json) {
         let (body, first) = (&message["body"], node.ids[0].clone());
         if node.id != first && !node.has("works-alone") {
             return self.pass_on(node, &first, message);

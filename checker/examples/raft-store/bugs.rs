@@ -5,7 +5,7 @@ use std::fmt;
 use clap::ValueEnum;
 
 #[derive(Clone, Copy, PartialEq, ValueEnum)]
-pub enum Bug {
+pub(crate) enum Bug {
     /// The correct store
     None,
 
@@ -52,7 +52,7 @@ pub enum Bug {
 
 impl Bug {
     /// Returns all bugs, without `None`.
-    pub fn all() -> impl Iterator<Item = Bug> {
+    pub(crate) fn all() -> impl Iterator<Item = Bug> {
         Bug::value_variants().iter().copied().filter(|bug| *bug != Bug::None)
     }
 }

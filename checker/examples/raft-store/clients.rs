@@ -15,7 +15,7 @@ use crate::redis;
 const READ_BYTES_MAX: usize = 1 << 16;
 
 #[derive(Default)]
-pub struct Clients {
+pub(crate) struct Clients {
     /// Absent during the recovery, so that a node does not look ready before it is.
     listener: Option<TcpListener>,
     connections: BTreeMap<ClientId, Connection>,
@@ -23,7 +23,7 @@ pub struct Clients {
 }
 
 /// What the protocol must learn of a client.
-pub enum Event {
+pub(crate) enum Event {
     /// `text` is `OPERATION KEY ARGUMENTS`, for the state machine.
     Request {
         client: ClientId,
@@ -41,7 +41,7 @@ struct Connection {
 }
 
 impl Clients {
-    pub fn listen(&mut self, address: SocketAddr) -> io::Result<()> {
+    pub(crate) fn listen(&mut self, address: SocketAddr) -> io::Result<()> {
         let listener = TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;
         self.listener = Some(listener);
@@ -50,7 +50,7 @@ impl Clients {
     }
 
     /// Returns the sockets to wait for: all connections, and then the listener.
-    pub fn sockets(&self) -> Vec<PollFd<'_>> {
+    pub(crate) fn sockets(&self) -> Vec<PollFd<'_>> {
         let mut sockets = Vec::new();
         for connection in self.connections.values() {
             sockets.push(PollFd::new(&connection.stream, PollFlags::IN));
@@ -62,7 +62,7 @@ impl Clients {
     }
 
     /// Reads from the sockets that are ready. `readiness` has the order of `sockets`.
-    pub fn serve(&mut self, readiness: &[PollFlags], leads: bool) -> Vec<Event> {
+    pub(crate) fn serve(&mut self, readiness: &[PollFlags], leads: bool) -> Vec<Event> {
         let clients: Vec<ClientId> = self.connections.keys().copied().collect();
         let (of_connections, of_listener) = readiness.split_at(clients.len());
 
@@ -78,7 +78,7 @@ impl Clients {
         events
     }
 
-    pub fn reply(&mut self, client: ClientId, text: &str) {
+    pub(crate) fn reply(&mut self, client: ClientId, text: &str) {
         if let Some(connection) = self.connections.get_mut(&client) {
             // If the connection is broken, the next read fails and closes it.
             _ = connection.stream.write_all(text.as_bytes());

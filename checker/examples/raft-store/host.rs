@@ -3,13 +3,13 @@
 use crate::message::Message;
 
 /// The position of a node in the list of addresses, from 0. Logs call node 0 "n1".
-pub type NodeId = usize;
+pub(crate) type NodeId = usize;
 
 /// Identifies an open connection of a client.
-pub type ClientId = u64;
+pub(crate) type ClientId = u64;
 
 /// Everything outside the protocol. The methods for files panic if the disk fails.
-pub trait Host {
+pub(crate) trait Host {
     /// Returns the time since the start of the process.
     fn now_ms(&self) -> u64;
 
@@ -34,7 +34,7 @@ pub trait Host {
 }
 
 #[derive(Clone, Copy)]
-pub enum File {
+pub(crate) enum File {
     Log,
     Snapshot,
 }

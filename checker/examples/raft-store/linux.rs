@@ -10,7 +10,7 @@ use crate::host::{ClientId, File, Host, NodeId};
 use crate::message::Message;
 use crate::transport::Transport;
 
-pub struct Linux {
+pub(crate) struct Linux {
     pub clients: Clients,
     pub transport: Box<dyn Transport>,
     started: Instant,
@@ -18,7 +18,7 @@ pub struct Linux {
 }
 
 impl Linux {
-    pub fn new(transport: Box<dyn Transport>) -> Linux {
+    pub(crate) fn new(transport: Box<dyn Transport>) -> Linux {
         Linux {
             clients: Clients::default(),
             transport,

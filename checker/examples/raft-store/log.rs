@@ -3,14 +3,14 @@
 use std::rc::Rc;
 
 #[derive(Clone)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub term: u64,
     /// The text for the state machine.
     pub command: Rc<str>,
 }
 
 #[derive(Default)]
-pub struct Log {
+pub(crate) struct Log {
     /// The index of the last entry that the snapshot has replaced.
     pub base: u64,
     /// The term of that entry.
@@ -20,16 +20,16 @@ pub struct Log {
 }
 
 impl Log {
-    pub fn last(&self) -> u64 {
+    pub(crate) fn last(&self) -> u64 {
         self.base + self.entries.len() as u64
     }
 
-    pub fn last_term(&self) -> u64 {
+    pub(crate) fn last_term(&self) -> u64 {
         self.entries.last().map_or(self.base_term, |entry| entry.term)
     }
 
     /// Returns the term of an entry, or `None` if `index` is before `base` or after the end.
-    pub fn term_at(&self, index: u64) -> Option<u64> {
+    pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
         if index < self.base {
             return None;
         }
@@ -40,24 +40,24 @@ impl Log {
     }
 
     /// Panics if the log lacks the entry.
-    pub fn entry(&self, index: u64) -> &Entry {
+    pub(crate) fn entry(&self, index: u64) -> &Entry {
         &self.entries[self.slot(index)]
     }
 
     /// Returns the entries after `index`, which must be between `base` and the end.
-    pub fn after(&self, index: u64) -> &[Entry] {
+    pub(crate) fn after(&self, index: u64) -> &[Entry] {
         &self.entries[self.slot(index + 1)..]
     }
 
     /// Puts an entry at `index`, in place of all entries from there on.
-    pub fn put(&mut self, index: u64, entry: Entry) {
+    pub(crate) fn put(&mut self, index: u64, entry: Entry) {
         self.entries.truncate(self.slot(index));
         self.entries.push(entry);
     }
 
     /// Drops the entries that a snapshot covers, and all others unless they continue it.
     /// `index` and `term` are those of the last entry in the snapshot.
-    pub fn compact(&mut self, index: u64, term: u64) {
+    pub(crate) fn compact(&mut self, index: u64, term: u64) {
         if self.term_at(index) == Some(term) {
             self.entries.drain(..self.slot(index + 1));
         } else {

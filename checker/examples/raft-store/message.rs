@@ -10,14 +10,14 @@ use crate::log::Entry;
 use crate::record::{seal, unseal};
 
 #[derive(Clone)]
-pub struct Message {
+pub(crate) struct Message {
     pub from: NodeId,
     pub term: u64,
     pub body: Body,
 }
 
 #[derive(Clone)]
-pub enum Body {
+pub(crate) enum Body {
     /// A candidate asks for a vote, with the index and the term of its last entry.
     AskVote { last: u64, last_term: u64 },
     /// The vote is granted. A refusal is not sent.
@@ -39,7 +39,7 @@ pub enum Body {
 }
 
 #[derive(Clone)]
-pub struct Append {
+pub(crate) struct Append {
     /// The index of the entry before `entries`.
     pub prev: u64,
     pub prev_term: u64,
@@ -50,7 +50,7 @@ pub struct Append {
 }
 
 impl Message {
-    pub fn encode(&self) -> String {
+    pub(crate) fn encode(&self) -> String {
         let body = match &self.body {
             Body::AskVote { last, last_term } => format!("ask-vote {last} {last_term}\n"),
             Body::Vote => "vote\n".to_owned(),
@@ -72,7 +72,7 @@ impl Message {
     }
 
     /// Returns `None` if the bytes are damaged or malformed.
-    pub fn decode(bytes: &[u8]) -> Option<Message> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Message> {
         let text = unseal(str::from_utf8(bytes).ok()?)?;
         let (head, payload) = text.split_once('\n')?;
 

@@ -11,7 +11,7 @@ use crate::bugs::Bug;
 /// A node of a Raft store of registers and sets, in the current directory.
 #[derive(Parser)]
 #[command(name = "raft-store")]
-pub struct Options {
+pub(crate) struct Options {
     /// The position of this node among the addresses, from 1
     #[arg(required_unless_present = "list_bugs")]
     number: Option<usize>,
@@ -35,7 +35,7 @@ pub struct Options {
 
 impl Options {
     /// Returns the position of this node in `addresses`, from 0. Ends the process if it has none.
-    pub fn position(&self) -> usize {
+    pub(crate) fn position(&self) -> usize {
         let nodes = self.addresses.len();
         match self.number {
             Some(number) if (1..=nodes).contains(&number) => number - 1,
@@ -48,7 +48,7 @@ impl Options {
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-pub enum TransportKind {
+pub(crate) enum TransportKind {
     /// One datagram for each message
     Udp,
     /// One connection from each node to each other node

@@ -1,17 +1,17 @@
 //! Text with a checksum, for files and messages: `CHECKSUM TEXT`, and a newline.
 
-pub fn seal(text: &str) -> String {
+pub(crate) fn seal(text: &str) -> String {
     format!("{} {text}\n", checksum(text))
 }
 
 /// Returns the text of a record, unless the record is incomplete or damaged.
-pub fn unseal(record: &str) -> Option<&str> {
+pub(crate) fn unseal(record: &str) -> Option<&str> {
     let (sum, text) = record.strip_suffix('\n')?.split_once(' ')?;
     if sum.parse() == Ok(checksum(text)) { Some(text) } else { None }
 }
 
 /// Parses a number that this program has written. Panics if `word` is none.
-pub fn number(word: &str) -> u64 {
+pub(crate) fn number(word: &str) -> u64 {
     word.parse().expect("the checksum has shown that the record is ours")
 }
 

@@ -13,7 +13,7 @@ use crate::record::number;
 use crate::redis;
 
 #[derive(Default)]
-pub struct StateMachine {
+pub(crate) struct StateMachine {
     /// The index of the last entry that was applied.
     pub index: u64,
     /// The term of that entry.
@@ -25,7 +25,7 @@ pub struct StateMachine {
 
 /// The writes of one origin that must not be applied again (Ongaro's thesis, section 6.3).
 #[derive(Default)]
-pub struct Session {
+pub(crate) struct Session {
     /// The origin awaits no request with a lower id.
     floor: u64,
     /// The ids that were applied, from `floor` on.
@@ -33,7 +33,7 @@ pub struct Session {
 }
 
 /// The result of a write.
-pub struct Applied {
+pub(crate) struct Applied {
     pub origin: NodeId,
     pub id: u64,
     pub reply: String,
@@ -41,7 +41,7 @@ pub struct Applied {
 
 impl StateMachine {
     /// Applies the next entry. Returns `None` if it is `noop`, or repeats an earlier write.
-    pub fn apply(&mut self, entry: &Entry) -> Option<Applied> {
+    pub(crate) fn apply(&mut self, entry: &Entry) -> Option<Applied> {
         self.index += 1;
         self.term = entry.term;
 
@@ -64,7 +64,7 @@ impl StateMachine {
     }
 
     /// Returns the reply to `GET KEY` or `SMEMBERS KEY`.
-    pub fn query(&self, request: &str) -> String {
+    pub(crate) fn query(&self, request: &str) -> String {
         let (operation, key) = request.split_once(' ').expect("every request has a key");
         let value = self.get(key);
         if operation == "GET" {
@@ -75,7 +75,7 @@ impl StateMachine {
     }
 
     /// Returns a snapshot, as one line.
-    pub fn encode(&self) -> String {
+    pub(crate) fn encode(&self) -> String {
         let mut text = format!("at {} {}", self.index, self.term);
         for (key, value) in &self.values {
             text += &format!(";value {key} {value}");
@@ -90,7 +90,7 @@ impl StateMachine {
     }
 
     /// Panics unless `text` comes from `encode`.
-    pub fn decode(text: &str) -> StateMachine {
+    pub(crate) fn decode(text: &str) -> StateMachine {
         let mut state = StateMachine::default();
         for part in text.split(';') {
             let words: Vec<&str> = part.split(' ').collect();

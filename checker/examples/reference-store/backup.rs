@@ -14,7 +14,7 @@ use crate::store::Store;
 
 const COPY_INTERVAL: Duration = Duration::from_millis(500);
 
-pub struct Backup<'a> {
+pub(crate) struct Backup<'a> {
     copy: &'a Store,
     options: &'a Options,
     primary: SocketAddr,
@@ -24,7 +24,7 @@ pub struct Backup<'a> {
 }
 
 impl<'a> Backup<'a> {
-    pub fn new(copy: &'a Store, options: &'a Options) -> io::Result<Backup<'a>> {
+    pub(crate) fn new(copy: &'a Store, options: &'a Options) -> io::Result<Backup<'a>> {
         Ok(Backup {
             copy,
             options,
@@ -35,7 +35,7 @@ impl<'a> Backup<'a> {
     }
 
     /// Keeps the copy up to date. Never returns.
-    pub fn follow_primary(&self) {
+    pub(crate) fn follow_primary(&self) {
         let mut had_contact = false;
         loop {
             if let Ok(snapshot) = primary::call(self.primary, &Call::Snapshot) {
@@ -49,7 +49,7 @@ impl<'a> Backup<'a> {
     }
 
     /// Returns `None` to leave the client without a reply.
-    pub fn handle(&self, request: &Request) -> Option<Outcome> {
+    pub(crate) fn handle(&self, request: &Request) -> Option<Outcome> {
         let has = |switch| self.options.has(switch);
         let (key, _) = &request.value;
 

@@ -4,7 +4,7 @@ use clap::{Parser, ValueEnum};
 
 /// An embedded store of registers, sets and queues, in the current directory.
 #[derive(Clone, Parser)]
-pub struct Options {
+pub(crate) struct Options {
     /// How the store saves its changes
     pub log: LogKind,
     /// Variants and bugs, separated by commas
@@ -16,13 +16,13 @@ pub struct Options {
 }
 
 impl Options {
-    pub fn has(&self, switch: Switch) -> bool {
+    pub(crate) fn has(&self, switch: Switch) -> bool {
         self.switches.contains(&switch)
     }
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-pub enum LogKind {
+pub(crate) enum LogKind {
     /// A file that grows, and is compacted
     Appended,
     /// A file of a fixed size, written with pwrite
@@ -32,7 +32,7 @@ pub enum LogKind {
 }
 
 #[derive(Clone, Copy, PartialEq, ValueEnum)]
-pub enum Switch {
+pub(crate) enum Switch {
     /// Correct: changes nothing
     None,
     /// Correct: the preallocated log sets its size, but reserves no blocks

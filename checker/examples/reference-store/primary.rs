@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::Request;
 use crate::store::Store;
 
-pub const HOST: &str = "n1";
+pub(crate) const HOST: &str = "n1";
 const PORT: u16 = 4000;
 
 /// Shorter than the timeouts of clients, so that their requests do not pile up at a backup.
@@ -24,19 +24,19 @@ const TIMEOUT: Duration = Duration::from_millis(200);
 const DATAGRAM_BYTES: usize = 1 << 16;
 
 #[derive(Deserialize, Serialize)]
-pub enum Call {
+pub(crate) enum Call {
     /// Returns an `Outcome`.
     Execute(Request),
     /// Returns `Values`.
     Snapshot,
 }
 
-pub fn address() -> io::Result<SocketAddr> {
+pub(crate) fn address() -> io::Result<SocketAddr> {
     let mut addresses = (HOST, PORT).to_socket_addrs()?;
     addresses.next().ok_or_else(|| io::Error::other("the primary has no address"))
 }
 
-pub fn serve_backups(store: &Store) -> io::Result<()> {
+pub(crate) fn serve_backups(store: &Store) -> io::Result<()> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PORT))?;
     let mut datagram = [0; DATAGRAM_BYTES];
     loop {
@@ -51,7 +51,7 @@ pub fn serve_backups(store: &Store) -> io::Result<()> {
 }
 
 /// Sends a call once, and returns its result. After an error, the call may still take effect.
-pub fn call<T: DeserializeOwned>(primary: SocketAddr, call: &Call) -> io::Result<T> {
+pub(crate) fn call<T: DeserializeOwned>(primary: SocketAddr, call: &Call) -> io::Result<T> {
     let nonce = RandomState::new().hash_one(());
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     socket.set_read_timeout(Some(TIMEOUT))?;

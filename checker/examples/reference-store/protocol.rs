@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 /// The checker reads this key to see whether a node is ready. It is never written.
-pub const READINESS_KEY: &str = "k1000000000";
+pub(crate) const READINESS_KEY: &str = "k1000000000";
 
 #[derive(Clone, Deserialize, Serialize)]
-pub struct Request {
+pub(crate) struct Request {
     /// Counts the requests to this process, from 1.
     pub id: u64,
     #[serde(rename = "f")]
@@ -18,7 +18,7 @@ pub struct Request {
 
 #[derive(Clone, Copy, PartialEq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Function {
+pub(crate) enum Function {
     Read,
     Write,
     Cas,
@@ -30,7 +30,7 @@ pub enum Function {
 }
 
 #[derive(Serialize)]
-pub struct Reply {
+pub(crate) struct Reply {
     pub id: u64,
     #[serde(flatten)]
     pub outcome: Outcome,
@@ -38,7 +38,7 @@ pub struct Reply {
 
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
-pub enum Outcome {
+pub(crate) enum Outcome {
     Ok {
         value: (String, Json),
     },
@@ -52,11 +52,11 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    pub fn ok(key: &str, result: Json) -> Outcome {
+    pub(crate) fn ok(key: &str, result: Json) -> Outcome {
         Outcome::Ok { value: (key.to_string(), result) }
     }
 
-    pub fn fail(error: &str) -> Outcome {
+    pub(crate) fn fail(error: &str) -> Outcome {
         Outcome::Fail { error: error.to_string() }
     }
 }

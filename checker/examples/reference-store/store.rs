@@ -17,14 +17,14 @@ const RETIRED: &str = "retired";
 
 const SMALL_VALUE_BYTES: usize = 100;
 
-pub struct Store {
+pub(crate) struct Store {
     options: Options,
     log: Mutex<Box<dyn Log>>,
     values: Mutex<Values>,
 }
 
 impl Store {
-    pub fn open(options: &Options) -> io::Result<Store> {
+    pub(crate) fn open(options: &Options) -> io::Result<Store> {
         if fs::exists(RETIRED)? {
             return Err(io::Error::other("this disk has failed; replace it"));
         }
@@ -33,23 +33,23 @@ impl Store {
     }
 
     /// Returns null for a missing key.
-    pub fn get(&self, key: &str) -> Json {
+    pub(crate) fn get(&self, key: &str) -> Json {
         lock(&self.values).get(key).cloned().unwrap_or_default()
     }
 
-    pub fn snapshot(&self) -> Values {
+    pub(crate) fn snapshot(&self) -> Values {
         lock(&self.values).clone()
     }
 
     /// Saves the snapshot of another store.
-    pub fn install(&self, snapshot: Values) {
+    pub(crate) fn install(&self, snapshot: Values) {
         let mut log = lock(&self.log);
         if let Err(error) = self.commit(log.as_mut(), snapshot) {
             self.handle_disk_error(&error);
         }
     }
 
-    pub fn execute(&self, request: &Request) -> Outcome {
+    pub(crate) fn execute(&self, request: &Request) -> Outcome {
         let (key, argument) = &request.value;
         let unlocked_value = self.get(key);
         if request.function == Function::Read {

@@ -55,7 +55,7 @@ impl End {
     }
 
     /// The end that has sent an IPv4 packet. `None` unless that is of TCP.
-    pub fn of_sender(packet: &[u8]) -> Option<End> {
+    pub(crate) fn of_sender(packet: &[u8]) -> Option<End> {
         Some(Segment::parse(packet)?.sender)
     }
 }
@@ -132,7 +132,7 @@ impl Connections {
     }
 
     /// Whether TCP would repeat something that this end has sent, or would probe the window of its peer.
-    pub fn awaits_acknowledgement(&self, end: End) -> bool {
+    pub(crate) fn awaits_acknowledgement(&self, end: End) -> bool {
         let acknowledged = self.ends.get(&end.opposite()).map(|peer| peer.acknowledged);
         self.is_known(end)
             && (acknowledged != Some(self.ends[&end].next_sequence) || self.is_full(end.opposite()))

@@ -11,20 +11,20 @@ use crate::connections::{Connections, End};
 
 /// The options of a socket.
 #[derive(Clone, Copy)]
-pub struct Timeouts {
+pub(crate) struct Timeouts {
     pub keepalive: Option<Keepalive>,
     pub user_timeout_ns: Option<u64>,
 }
 
 #[derive(Clone, Copy)]
-pub struct Keepalive {
+pub(crate) struct Keepalive {
     pub idle_ns: u64,
     pub interval_ns: u64,
     pub probes_max: u64,
 }
 
 #[derive(Default)]
-pub struct DeadPeers {
+pub(crate) struct DeadPeers {
     pub connections: Connections,
     /// The inodes of the sockets that have timed out, and have not reported that yet.
     pub timed_out: BTreeSet<u64>,
@@ -81,7 +81,7 @@ impl Watch {
 
 impl DeadPeers {
     /// Sets the options of the socket with this inode.
-    pub fn watch(&mut self, end: End, inode: u64, timeouts: Timeouts, now: u64) {
+    pub(crate) fn watch(&mut self, end: End, inode: u64, timeouts: Timeouts, now: u64) {
         let earlier = self.watches.remove(&end).filter(|watch| watch.inode == inode);
         let new = Watch {
             inode,
@@ -96,7 +96,7 @@ impl DeadPeers {
     }
 
     /// As [`Connections::admit`].
-    pub fn admit(&mut self, from: Ipv4Addr, to: Ipv4Addr, packet: &[u8], now: u64) -> bool {
+    pub(crate) fn admit(&mut self, from: Ipv4Addr, to: Ipv4Addr, packet: &[u8], now: u64) -> bool {
         let is_admitted = self.connections.admit(from, to, packet);
         let Some(sender) = End::of_sender(packet) else { return is_admitted };
         if is_admitted
@@ -114,7 +114,7 @@ impl DeadPeers {
         is_admitted
     }
 
-    pub fn set_cut(&mut self, from: Ipv4Addr, to: Ipv4Addr, is_cut: bool, now: u64) {
+    pub(crate) fn set_cut(&mut self, from: Ipv4Addr, to: Ipv4Addr, is_cut: bool, now: u64) {
         if is_cut {
             self.cuts.insert((from, to));
         } else {
@@ -123,17 +123,17 @@ impl DeadPeers {
         self.update_all(now);
     }
 
-    pub fn set_power(&mut self, host: Ipv4Addr, has_power: bool, now: u64) {
+    pub(crate) fn set_power(&mut self, host: Ipv4Addr, has_power: bool, now: u64) {
         self.connections.set_power(host, has_power);
         self.update_all(now);
     }
 
     /// The time at which to call [`DeadPeers::fire`].
-    pub fn due(&self) -> u64 {
+    pub(crate) fn due(&self) -> u64 {
         self.due.unwrap_or(NEVER)
     }
 
-    pub fn fire(&mut self, now: u64) {
+    pub(crate) fn fire(&mut self, now: u64) {
         for (end, mut watch) in std::mem::take(&mut self.watches) {
             if watch.due() <= now && self.connections.is_known(end) {
                 self.probe(end, &mut watch, now);
@@ -169,7 +169,7 @@ impl DeadPeers {
     }
 
     /// Also call it at the end of a run.
-    pub fn update_all(&mut self, now: u64) {
+    pub(crate) fn update_all(&mut self, now: u64) {
         for end in Vec::from_iter(self.watches.keys().copied()) {
             self.update(end, now);
         }

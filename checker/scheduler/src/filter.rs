@@ -18,7 +18,7 @@ const ARGUMENTS: u32 = 16;
 const X86_64: u32 = 0xc000_003e;
 
 /// A thread stops if either of its filters says so.
-pub struct Filters {
+pub(crate) struct Filters {
     /// The filter of all processes.
     pub of_all: Vec<sock_filter>,
     /// The further filter of all processes but the guest, which spares the guest their stops.
@@ -27,7 +27,7 @@ pub struct Filters {
 
 /// When a call stops its thread.
 #[derive(Clone, Copy)]
-pub enum When {
+pub(crate) enum When {
     Always,
     /// If the argument at this position has one of these values.
     OneOf(u32, &'static [i32]),
@@ -37,34 +37,34 @@ pub enum When {
 
 /// A test of some bits among 32 that describe a call.
 #[derive(Clone, Copy)]
-pub struct Test {
+pub(crate) struct Test {
     offset: u32,
     mask: u32,
     value: u32,
 }
 
 /// The bits `mask` of the argument at this position are `value`.
-pub const fn bits(position: u32, mask: i32, value: i32) -> Test {
+pub(crate) const fn bits(position: u32, mask: i32, value: i32) -> Test {
     Test { offset: ARGUMENTS + 8 * position, mask: mask as u32, value: value as u32 }
 }
 
-pub const fn equals(position: u32, value: i32) -> Test {
+pub(crate) const fn equals(position: u32, value: i32) -> Test {
     bits(position, -1, value)
 }
 
-pub const fn lacks(position: u32, flags: i32) -> Test {
+pub(crate) const fn lacks(position: u32, flags: i32) -> Test {
     bits(position, flags, 0)
 }
 
 /// Two tests that the call is made by code in the 64 KiB from `address` on.
-pub const fn called_from(address: u64) -> [Test; 2] {
+pub(crate) const fn called_from(address: u64) -> [Test; 2] {
     [
         Test { offset: INSTRUCTION_POINTER, mask: 0xffff_0000, value: address as u32 },
         Test { offset: INSTRUCTION_POINTER + 4, mask: u32::MAX, value: (address >> 32) as u32 },
     ]
 }
 
-pub fn instruction(code: u32, value: u32) -> sock_filter {
+pub(crate) fn instruction(code: u32, value: u32) -> sock_filter {
     jump(code, value, 0, 0)
 }
 
@@ -90,14 +90,14 @@ fn stop() -> sock_filter {
 }
 
 /// A filter that stops only at the `selected` calls.
-pub fn selecting(selected: &[(i64, When)]) -> Vec<sock_filter> {
+pub(crate) fn selecting(selected: &[(i64, When)]) -> Vec<sock_filter> {
     let mut program = start(selected);
     program.push(allow());
     program
 }
 
 /// A filter that stops at the `selected` calls, and at all others that are not `allowed`.
-pub fn allowing(selected: &[(i64, When)], allowed: &BTreeSet<i64>) -> Vec<sock_filter> {
+pub(crate) fn allowing(selected: &[(i64, When)], allowed: &BTreeSet<i64>) -> Vec<sock_filter> {
     let mut program = start(selected);
     let numbers = Vec::from_iter(allowed.iter().map(|number| *number as u32));
     for range in numbers.chunk_by(|one, next| one + 1 == *next) {

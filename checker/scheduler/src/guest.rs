@@ -30,7 +30,7 @@ macro_rules! requests {
 
         impl Request {
             #[cfg(target_arch = "x86_64")]
-            pub fn with_number(number: u64) -> Option<Request> {
+            pub(crate) fn with_number(number: u64) -> Option<Request> {
                 [$(Request::$name),*].get(number as usize).copied()
             }
         }
@@ -67,7 +67,7 @@ requests!(
 
 impl Request {
     /// Whether any process may send it, and not only the guest.
-    pub fn is_for_any_process(self) -> bool {
+    pub(crate) fn is_for_any_process(self) -> bool {
         matches!(self, Request::MarkLog | Request::MarkLogCopier)
     }
 }

@@ -16,7 +16,7 @@ type Address = u32;
 type Watcher<'a> = &'a mut dyn FnMut(Event, &[u8]);
 
 #[derive(Default)]
-pub struct Network {
+pub(crate) struct Network {
     pub hosts: Vec<(Address, OwnedFd)>,
     pub diverted: BTreeSet<(Address, Address)>,
     /// See [`set_packet_socket`](crate::guest::set_packet_socket).
@@ -32,20 +32,20 @@ pub struct Network {
 }
 
 /// Copies of both ends of a pair of sockets.
-pub struct PacketSocket {
+pub(crate) struct PacketSocket {
     pub sender: OwnedFd,
     pub receiver: OwnedFd,
 }
 
 impl Network {
     /// Whether the guest has diverted packets that it has not read yet.
-    pub fn has_unread_packets(&self) -> bool {
+    pub(crate) fn has_unread_packets(&self) -> bool {
         let is_unread = |socket: &PacketSocket| ioctl_fionread(&socket.receiver) != Ok(0);
         !self.packets.is_empty() || self.packet_socket.as_ref().is_some_and(is_unread)
     }
 
     /// Sends the guest as many diverted packets as fit into its socket.
-    pub fn flush(&mut self) {
+    pub(crate) fn flush(&mut self) {
         let Some(socket) = &self.packet_socket else { return };
         while self.packets.front().is_some_and(|packet| write(&socket.sender, packet).is_ok()) {
             self.packets.pop_front();
@@ -54,7 +54,7 @@ impl Network {
 
     /// Forwards packets, and the replies of the kernels to them, until there are none. `ready`: whether each
     /// host may have packets. The order does not depend on hosts that have none.
-    pub fn forward(&mut self, mut ready: Vec<bool>, now: u64, watcher: Watcher<'_>) {
+    pub(crate) fn forward(&mut self, mut ready: Vec<bool>, now: u64, watcher: Watcher<'_>) {
         let mut buffer = std::mem::take(&mut self.buffer);
         buffer.resize(1 << 16, 0);
         while let Some(from) = ready.iter().position(|is_ready| *is_ready) {

@@ -12,33 +12,33 @@ use crate::isolation::Device;
 use crate::sys::Tid;
 
 /// The file `status` of a thread.
-pub struct Status(String);
+pub(crate) struct Status(String);
 
 impl Status {
     /// Empty if the thread has ended.
-    pub fn of(tid: Tid) -> Status {
+    pub(crate) fn of(tid: Tid) -> Status {
         let bytes = fs::read(format!("/proc/{tid}/status")).unwrap_or_default();
         Status(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    pub fn field(&self, name: &str) -> &str {
+    pub(crate) fn field(&self, name: &str) -> &str {
         let value = self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
         value.unwrap_or_default().trim()
     }
 
     /// A set of signals, with the lowest bit for signal 1.
-    pub fn signals(&self, name: &str) -> u64 {
+    pub(crate) fn signals(&self, name: &str) -> u64 {
         u64::from_str_radix(self.field(name), 16).unwrap_or(0)
     }
 
     /// The ids of the thread in each of its namespaces, from the outermost.
-    pub fn ids(&self) -> Vec<Tid> {
+    pub(crate) fn ids(&self) -> Vec<Tid> {
         self.field("NSpid").split_whitespace().filter_map(|id| id.parse().ok()).collect()
     }
 }
 
 /// The letter of the state of a thread, and its processor time in hundredths of a second.
-pub fn activity(tid: Tid) -> Option<(char, u64)> {
+pub(crate) fn activity(tid: Tid) -> Option<(char, u64)> {
     let stat = fs::read(format!("/proc/{tid}/task/{tid}/stat")).ok()?;
     let stat = String::from_utf8_lossy(&stat);
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
@@ -47,7 +47,7 @@ pub fn activity(tid: Tid) -> Option<(char, u64)> {
 }
 
 /// The device and the type of the newest file system that a thread sees.
-pub fn latest_mount(tid: Tid) -> Option<(Device, String)> {
+pub(crate) fn latest_mount(tid: Tid) -> Option<(Device, String)> {
     let mounts = fs::read(format!("/proc/{tid}/mountinfo")).ok()?;
     let mounts = String::from_utf8_lossy(&mounts);
     let (place, file_system) = mounts.lines().last()?.split_once(" - ")?;
@@ -56,10 +56,10 @@ pub fn latest_mount(tid: Tid) -> Option<(Device, String)> {
 }
 
 /// The virtual memory of the machine, in kB.
-pub const MEMORY_KB: u64 = 8 << 20;
+pub(crate) const MEMORY_KB: u64 = 8 << 20;
 
 /// The text that a program reads in place of the file at `path`. `None`: it reads the real one.
-pub fn replacement(
+pub(crate) fn replacement(
     path: &str,
     uptime_ns: u64,
     date_s: u64,
@@ -143,7 +143,7 @@ fn stat(real: &str) -> Option<String> {
 }
 
 /// The file `mountinfo` without what Linux counts across the machine: ids, devices and groups of peers.
-pub fn renumbered_mounts(real: &str) -> String {
+pub(crate) fn renumbered_mounts(real: &str) -> String {
     let mounts: Vec<Vec<&str>> = real.lines().map(|line| line.split(' ').collect()).collect();
     let number =
         |id: &str| mounts.iter().position(|mount| mount[0] == id).map_or(0, |index| index + 1);

@@ -7,7 +7,7 @@ use std::io::{BufWriter, Write};
 const SHOWN_BYTES_MAX: usize = 120;
 
 #[derive(Default)]
-pub struct Record {
+pub(crate) struct Record {
     pub hash: u64,
     pub checkpoints: Vec<u8>,
     pub difference: Option<String>,
@@ -17,16 +17,16 @@ pub struct Record {
 }
 
 impl Record {
-    pub fn new(expected: Option<Vec<u8>>, trace: Option<File>) -> Record {
+    pub(crate) fn new(expected: Option<Vec<u8>>, trace: Option<File>) -> Record {
         Record { expected, trace: trace.map(BufWriter::new), ..Record::default() }
     }
 
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.checkpoints.len() as u64 / 2
     }
 
     /// Adds a call: the numbers that identify it, and the bytes that it writes.
-    pub fn add(&mut self, numbers: &[u64], bytes: &[u8], in_words: impl FnOnce() -> String) {
+    pub(crate) fn add(&mut self, numbers: &[u64], bytes: &[u8], in_words: impl FnOnce() -> String) {
         if self.is_over {
             return;
         }
@@ -57,7 +57,7 @@ impl Record {
     }
 
     /// Ends the record of a run that was not cut short.
-    pub fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         self.is_over = true;
         if self.expected.take().is_some_and(|expected| expected.len() > self.checkpoints.len()) {
             self.difference = Some(format!("the run ended early, after call {}", self.count()));

@@ -11,19 +11,19 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-pub use libc::user_regs_struct as Registers;
+pub(crate) use libc::user_regs_struct as Registers;
 
 use crate::guest::MAGIC;
 
 /// The id of a thread. That of a process is the id of its first thread.
-pub type Tid = i32;
+pub(crate) type Tid = i32;
 
 /// The request of `arch_prctl` that allows `cpuid`, or lets it trap.
-pub const ARCH_SET_CPUID: u64 = 0x1012;
+pub(crate) const ARCH_SET_CPUID: u64 = 0x1012;
 
 /// A change of a traced thread.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Status {
+pub(crate) enum Status {
     /// It has ended, with this exit code unless a signal killed it.
     Ended(Option<i32>),
     /// It is about to make a call that the filter selects.
@@ -60,27 +60,27 @@ fn control(request: u32, tid: Tid, data: u64) -> io::Result<i64> {
 
 /// Lets a stopped thread run. `until_return`: whether it stops at the start or the end of every call. An
 /// error would mean that it was killed, which [`wait`] reports.
-pub fn resume(tid: Tid, until_return: bool, signal: i32) {
+pub(crate) fn resume(tid: Tid, until_return: bool, signal: i32) {
     let request = if until_return { libc::PTRACE_SYSCALL } else { libc::PTRACE_CONT };
     let _ = control(request, tid, signal as u64);
 }
 
 /// Lets a stopped thread execute one instruction. It then stops with `SIGTRAP`.
-pub fn step(tid: Tid) {
+pub(crate) fn step(tid: Tid) {
     let _ = control(libc::PTRACE_SINGLESTEP, tid, 0);
 }
 
 /// Makes a running thread stop before it executes more of its program.
-pub fn interrupt(tid: Tid) {
+pub(crate) fn interrupt(tid: Tid) {
     let _ = control(libc::PTRACE_INTERRUPT, tid, 0);
 }
 
-pub fn detach(tid: Tid) {
+pub(crate) fn detach(tid: Tid) {
     let _ = control(libc::PTRACE_DETACH, tid, 0);
 }
 
 /// The number that belongs to the last event of a stopped thread. `None` if it was killed since.
-pub fn event_number(tid: Tid) -> Option<Tid> {
+pub(crate) fn event_number(tid: Tid) -> Option<Tid> {
     let mut number = 0_u64;
     let arguments = [libc::PTRACE_GETEVENTMSG.into(), tid as u64, 0, &raw mut number as u64, 0, 0];
     // SAFETY: the kernel writes one `unsigned long`.
@@ -88,7 +88,7 @@ pub fn event_number(tid: Tid) -> Option<Tid> {
 }
 
 /// The registers of a stopped thread; zeros if it was killed.
-pub fn registers(tid: Tid) -> Registers {
+pub(crate) fn registers(tid: Tid) -> Registers {
     // SAFETY: the struct has only integers, and the kernel writes one such struct.
     unsafe {
         let mut registers: Registers = std::mem::zeroed();
@@ -97,14 +97,14 @@ pub fn registers(tid: Tid) -> Registers {
     }
 }
 
-pub fn set_registers(tid: Tid, registers: &Registers) {
+pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
     // SAFETY: the kernel only reads the struct.
     unsafe { libc::ptrace(libc::PTRACE_SETREGS, tid, 0, std::ptr::from_ref(registers)) };
 }
 
 /// The next change of the thread `tid`, or of any if that is -1. `None` after a tick of the [timer](start_ticks),
 /// or if there is none and the call must not block.
-pub fn wait(tid: Tid, blocks: bool) -> Option<(Tid, Status)> {
+pub(crate) fn wait(tid: Tid, blocks: bool) -> Option<(Tid, Status)> {
     let (mut status, flags) = (0, libc::__WALL | if blocks { 0 } else { libc::WNOHANG });
     // SAFETY: the kernel writes one integer.
     let tid = unsafe { libc::waitpid(tid, &raw mut status, flags) };
@@ -123,7 +123,7 @@ pub fn wait(tid: Tid, blocks: bool) -> Option<(Tid, Status)> {
 }
 
 /// Fills `bytes` from the memory of a thread. Returns whether all were readable.
-pub fn read(tid: Tid, address: u64, bytes: &mut [u8]) -> bool {
+pub(crate) fn read(tid: Tid, address: u64, bytes: &mut [u8]) -> bool {
     let (ours, theirs) =
         ([bytes.as_mut_ptr() as u64, bytes.len() as u64], [address, bytes.len() as u64]);
     let arguments = [tid as u64, ours.as_ptr() as u64, 1, theirs.as_ptr() as u64, 1, 0];
@@ -133,7 +133,7 @@ pub fn read(tid: Tid, address: u64, bytes: &mut [u8]) -> bool {
 }
 
 /// Writes into the memory of a thread. Returns whether all bytes were written.
-pub fn write(tid: Tid, address: u64, bytes: &[u8]) -> bool {
+pub(crate) fn write(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let (ours, theirs) =
         ([bytes.as_ptr() as u64, bytes.len() as u64], [address, bytes.len() as u64]);
     let arguments = [tid as u64, ours.as_ptr() as u64, 1, theirs.as_ptr() as u64, 1, 0];
@@ -143,21 +143,21 @@ pub fn write(tid: Tid, address: u64, bytes: &[u8]) -> bool {
 }
 
 /// Sends a signal to one process.
-pub fn kill(pid: Tid, signal: i32) {
+pub(crate) fn kill(pid: Tid, signal: i32) {
     assert!(pid > 0, "other numbers name many processes");
     // SAFETY: no memory is involved. An error means that the process has ended.
     let _ = unsafe { raw(libc::SYS_kill, [pid as u64, signal as u64, 0, 0, 0, 0]) };
 }
 
 /// Sends a signal that only the main thread of a process can receive.
-pub fn signal_main_thread(pid: Tid, signal: i32) {
+pub(crate) fn signal_main_thread(pid: Tid, signal: i32) {
     // SAFETY: no memory is involved. An error means that the process has ended.
     let _ = unsafe { raw(libc::SYS_tgkill, [pid as u64, pid as u64, signal as u64, 0, 0, 0]) };
 }
 
 /// Kills all other processes of the PID namespace. Fails without an effect unless this process is
 /// process 1 of a namespace that was created for the run: elsewhere, they would be the user's processes.
-pub fn kill_all_others() -> io::Result<()> {
+pub(crate) fn kill_all_others() -> io::Result<()> {
     crate::isolation::check_own_namespace()?;
     // SAFETY: no memory is involved. An error means that there is no other process.
     let _ = unsafe { raw(libc::SYS_kill, [-1_i64 as u64, libc::SIGKILL as u64, 0, 0, 0, 0]) };
@@ -167,10 +167,10 @@ pub fn kill_all_others() -> io::Result<()> {
 /// A `siginfo_t`, as 32 integers.
 #[derive(Clone, Copy)]
 #[repr(C, align(8))]
-pub struct SignalInfo([i32; 32]);
+pub(crate) struct SignalInfo([i32; 32]);
 
 impl SignalInfo {
-    pub fn of_timer(signal: i32, timer_id: i32, overruns: i32, value: u64) -> SignalInfo {
+    pub(crate) fn of_timer(signal: i32, timer_id: i32, overruns: i32, value: u64) -> SignalInfo {
         let mut fields = [0; 32];
         let low = value as i32;
         let high = (value >> 32) as i32;
@@ -179,13 +179,13 @@ impl SignalInfo {
     }
 
     /// `None` unless a timer has sent the signal.
-    pub fn timer_id(&self) -> Option<i32> {
+    pub(crate) fn timer_id(&self) -> Option<i32> {
         (self.0[2] == libc::SI_TIMER).then_some(self.0[4])
     }
 }
 
 /// Sends a signal to a process, or to one of its threads.
-pub fn queue_signal(pid: Tid, tid: Option<Tid>, info: &SignalInfo) {
+pub(crate) fn queue_signal(pid: Tid, tid: Option<Tid>, info: &SignalInfo) {
     let pid = pid as u64;
     let signal = info.0[0] as u64;
     let info = std::ptr::from_ref(info) as u64;
@@ -199,7 +199,7 @@ pub fn queue_signal(pid: Tid, tid: Option<Tid>, info: &SignalInfo) {
 }
 
 /// The first signals that wait for a stopped thread, or for its whole process if `is_shared`.
-pub fn queued_signals(tid: Tid, is_shared: bool) -> Vec<SignalInfo> {
+pub(crate) fn queued_signals(tid: Tid, is_shared: bool) -> Vec<SignalInfo> {
     const COUNT_MAX: usize = 64;
     let mut signals = vec![SignalInfo([0; 32]); COUNT_MAX];
     let request =
@@ -213,20 +213,20 @@ pub fn queued_signals(tid: Tid, is_shared: bool) -> Vec<SignalInfo> {
 }
 
 /// The signals that a stopped thread blocks.
-pub fn signal_mask(tid: Tid) -> u64 {
+pub(crate) fn signal_mask(tid: Tid) -> u64 {
     let mut mask = 0_u64;
     // SAFETY: the kernel writes the 8 bytes of `mask`.
     unsafe { libc::ptrace(libc::PTRACE_GETSIGMASK, tid, 8_usize, &raw mut mask) };
     mask
 }
 
-pub fn set_signal_mask(tid: Tid, mask: u64) {
+pub(crate) fn set_signal_mask(tid: Tid, mask: u64) {
     // SAFETY: the kernel only reads the 8 bytes of `mask`.
     unsafe { libc::ptrace(libc::PTRACE_SETSIGMASK, tid, 8_usize, &raw const mask) };
 }
 
 /// The value of an option of a socket that is an integer; `None` for another file.
-pub fn socket_option(socket: BorrowedFd<'_>, level: i32, name: i32) -> Option<i32> {
+pub(crate) fn socket_option(socket: BorrowedFd<'_>, level: i32, name: i32) -> Option<i32> {
     let mut value = 0_i32;
     let mut size_bytes = 4;
     // SAFETY: the kernel writes at most `size_bytes` into `value`, and then its size.
@@ -243,7 +243,7 @@ pub fn socket_option(socket: BorrowedFd<'_>, level: i32, name: i32) -> Option<i3
 }
 
 /// Lets `program` choose among the sockets that share a port with this one.
-pub fn attach_port_selector(
+pub(crate) fn attach_port_selector(
     socket: BorrowedFd<'_>,
     program: &[libc::sock_filter],
 ) -> io::Result<i64> {
@@ -260,13 +260,13 @@ pub fn attach_port_selector(
 }
 
 /// Sends a request to the scheduler.
-pub fn ask(request: u64, [a, b, c]: [u64; 3]) -> i64 {
+pub(crate) fn ask(request: u64, [a, b, c]: [u64; 3]) -> i64 {
     // SAFETY: Linux refuses this option, and the scheduler changes no memory for it.
     unsafe { raw(libc::SYS_prctl, [MAGIC.into(), request, a, b, c, 0]) }.unwrap_or(-1)
 }
 
 /// A `read` that the filter lets pass, for the mark in an argument that it does not have.
-pub fn read_unfiltered(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<usize> {
+pub(crate) fn read_unfiltered(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<usize> {
     let (fd, address) = (file.as_raw_fd() as u64, buffer.as_mut_ptr() as u64);
     // SAFETY: the kernel writes only into `buffer`.
     unsafe { raw(libc::SYS_read, [fd, address, buffer.len() as u64, 0, 0, MAGIC.into()]) }
@@ -274,7 +274,7 @@ pub fn read_unfiltered(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<us
 }
 
 /// A `write` that the filter lets pass, as in [`read_unfiltered`].
-pub fn write_unfiltered(file: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
+pub(crate) fn write_unfiltered(file: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
     let (fd, address) = (file.as_raw_fd() as u64, bytes.as_ptr() as u64);
     // SAFETY: the kernel only reads `bytes`.
     unsafe { raw(libc::SYS_write, [fd, address, bytes.len() as u64, 0, 0, MAGIC.into()]) }
@@ -282,7 +282,7 @@ pub fn write_unfiltered(file: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize>
 }
 
 /// Starts `command` with `filter`, and traces it and all its descendants. This process must have one thread.
-pub fn spawn(mut command: Command, filter: &[libc::sock_filter]) -> io::Result<Tid> {
+pub(crate) fn spawn(mut command: Command, filter: &[libc::sock_filter]) -> io::Result<Tid> {
     if std::fs::read_dir("/proc/self/task")?.count() != 1 {
         return Err(io::Error::other("the scheduler must have one thread"));
     }
@@ -333,7 +333,7 @@ fn confine(filter: &[libc::sock_filter]) -> io::Result<i64> {
 
 /// Lets `rdtsc` and `cpuid` trap in this process as they do in the traced ones, or ends that. Otherwise the kernel
 /// would reprogram the processor at each switch, which is slow in a virtual machine. Read no clock meanwhile.
-pub fn trap_instructions(traps: bool) {
+pub(crate) fn trap_instructions(traps: bool) {
     let mode = if traps { libc::PR_TSC_SIGSEGV } else { libc::PR_TSC_ENABLE };
     // SAFETY: no memory is involved. A trap would only end this process.
     unsafe {
@@ -345,7 +345,7 @@ pub fn trap_instructions(traps: bool) {
 static HAS_TICKED: AtomicBool = AtomicBool::new(false);
 
 /// Interrupts [`wait`] at this interval of real time, which is below a second. Zero ends that.
-pub fn start_ticks(interval: Duration) {
+pub(crate) fn start_ticks(interval: Duration) {
     extern "C" fn tick(_: i32) {
         HAS_TICKED.store(true, Ordering::Relaxed);
     }
@@ -362,12 +362,12 @@ pub fn start_ticks(interval: Duration) {
 }
 
 /// Whether there was a tick since the last call.
-pub fn has_ticked() -> bool {
+pub(crate) fn has_ticked() -> bool {
     HAS_TICKED.swap(false, Ordering::Relaxed)
 }
 
 /// Maps the first words of `file` for the rest of this process. The file must keep at least one page.
-pub fn share(file: &File) -> io::Result<&'static [AtomicU64; 8]> {
+pub(crate) fn share(file: &File) -> io::Result<&'static [AtomicU64; 8]> {
     let (access, flags) = ((libc::PROT_READ | libc::PROT_WRITE) as u64, libc::MAP_SHARED as u64);
     // SAFETY: a new mapping, which is aligned and never unmapped. Other processes change it, as atomics allow.
     unsafe {
@@ -455,7 +455,7 @@ std::arch::global_asm!(
 );
 
 /// The machine code above.
-pub fn clock_code() -> &'static [u8; 10 * 128] {
+pub(crate) fn clock_code() -> &'static [u8; 10 * 128] {
     // SAFETY: the assembly above defines ten blocks of 128 bytes, which never change.
     unsafe extern "C" {
         safe static quorate_clock_code: [u8; 10 * 128];

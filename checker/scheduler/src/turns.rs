@@ -13,7 +13,7 @@ use crate::{Options, Summary};
 const TURN_MAX: u32 = 40;
 
 /// See [`crate::run`].
-pub fn run(guest: Command, options: Options) -> io::Result<Summary> {
+pub(crate) fn run(guest: Command, options: Options) -> io::Result<Summary> {
     let filters = calls::table::filters();
     let mut world = World::start(guest, options, &filters)?;
     sys::trap_instructions(true);

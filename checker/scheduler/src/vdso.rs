@@ -13,17 +13,17 @@ use crate::sys::{self, Registers, Status, Tid};
 
 /// The address of the shared page in every program. The copy of the vDSO follows it. A `call` in the C
 /// library must reach it.
-pub const ADDRESS: u64 = 0x7fff_9000_0000;
+pub(crate) const ADDRESS: u64 = 0x7fff_9000_0000;
 /// The address of a `timespec` of zero in every program.
-pub const NO_TIME: u64 = ADDRESS + 32;
+pub(crate) const NO_TIME: u64 = ADDRESS + 32;
 /// The address of 128 bytes for the arguments of a call that the scheduler lets a thread make.
-pub const SCRATCH: u64 = ADDRESS + 64;
+pub(crate) const SCRATCH: u64 = ADDRESS + 64;
 /// The position in the page of the filter for programs, as a `sock_fprog` and its instructions.
 const FILTER_OFFSET: u64 = 256;
 const PAGE_BYTES: u64 = 4096;
 
 /// The virtual time that one reading takes, so that a loop that waits for a time ends.
-pub const READING_NS: u64 = 50;
+pub(crate) const READING_NS: u64 = 50;
 /// A thread yields after this many readings without a call.
 const READINGS_MAX: u64 = 2_000;
 
@@ -35,7 +35,7 @@ const FUNCTIONS: [&str; 5] = ["clock_gettime", "gettimeofday", "time", "getcpu",
 const SHORTCUTS: [i64; 4] =
     [libc::SYS_getrandom, libc::SYS_recvmmsg, libc::SYS_recvfrom, libc::SYS_sendmsg];
 
-pub struct Page {
+pub(crate) struct Page {
     /// The places of calls that can have no shortcut, by process.
     unchanged: HashSet<(Tid, u64)>,
     words: &'static [AtomicU64; 8],
@@ -46,7 +46,7 @@ pub struct Page {
 
 impl Page {
     /// `program_filter`: see [`Page::install`].
-    pub fn create(seed: u64, program_filter: &[libc::sock_filter]) -> io::Result<Page> {
+    pub(crate) fn create(seed: u64, program_filter: &[libc::sock_filter]) -> io::Result<Page> {
         let unknown = || {
             io::Error::other("the vDSO of this kernel has an unknown format; use another kernel")
         };
@@ -66,7 +66,7 @@ impl Page {
     }
 
     /// Shows the clock of the thread that runs next. `step_ns`: its advance with each reading.
-    pub fn show(&self, monotonic_ns: u64, step_ns: u64, offset_ns: u64) {
+    pub(crate) fn show(&self, monotonic_ns: u64, step_ns: u64, offset_ns: u64) {
         for (word, value) in self.words.iter().zip([monotonic_ns, step_ns, READINGS_MAX, offset_ns])
         {
             word.store(value, Relaxed);
@@ -74,17 +74,17 @@ impl Page {
     }
 
     /// Sets whether calls on sockets stop although they have a shortcut.
-    pub fn suspend_shortcuts(&self, are_suspended: bool) {
+    pub(crate) fn suspend_shortcuts(&self, are_suspended: bool) {
         self.words[7].store(are_suspended.into(), Relaxed);
     }
 
     /// Returns the number of readings since the last call, or since [`Page::show`].
-    pub fn take_readings(&self) -> u64 {
+    pub(crate) fn take_readings(&self) -> u64 {
         READINGS_MAX.wrapping_sub(self.words[2].swap(READINGS_MAX, Relaxed)).min(2 * READINGS_MAX)
     }
 
     /// If a process has stopped at a call that has a shortcut, lets it take that from now on.
-    pub fn shorten(&mut self, pid: Tid, registers: &Registers) {
+    pub(crate) fn shorten(&mut self, pid: Tid, registers: &Registers) {
         if let Some(at) = SHORTCUTS.iter().position(|number| *number == registers.orig_rax as i64)
             && !self.unchanged.contains(&(pid, registers.rip))
             && self.patch(pid, registers, FUNCTIONS.len() + 1 + at).is_none()
@@ -119,7 +119,7 @@ impl Page {
     /// Gives the clock to a thread that has just loaded a program, and replaces the random bytes of its loader.
     /// A program that cannot map the page gets no vDSO, and so reads the time by system calls.
     /// `adds_filter`: whether the thread also installs the filter for programs.
-    pub fn install(&self, tid: Tid, random: [u8; 16], adds_filter: bool) -> Option<()> {
+    pub(crate) fn install(&self, tid: Tid, random: [u8; 16], adds_filter: bool) -> Option<()> {
         step(tid)?;
         let saved = sys::registers(tid);
         let word = |address: u64| {
@@ -157,7 +157,13 @@ impl Page {
     }
 
     /// Lets a thread that has stopped at a signal call `sigaction`. The caller must restore its registers.
-    pub fn set_signal_action(&self, tid: Tid, saved: &Registers, signal: i32, action: [u64; 4]) {
+    pub(crate) fn set_signal_action(
+        &self,
+        tid: Tid,
+        saved: &Registers,
+        signal: i32,
+        action: [u64; 4],
+    ) {
         if !sys::write(tid, SCRATCH, action.map(u64::to_le_bytes).as_flattened()) {
             return;
         }

@@ -20,7 +20,7 @@ use crate::verdict::many::Decision;
 
 /// How a command, or a part of it, has ended.
 #[derive(Serialize)]
-pub struct Conclusion {
+pub(crate) struct Conclusion {
     kind: Kind,
     verdict: Option<Verdict>,
     pub exit_code: u8,
@@ -44,7 +44,7 @@ pub(super) enum Kind {
 }
 
 /// An error that ends a command, and the directory that its run has left.
-pub struct Failure {
+pub(crate) struct Failure {
     pub error: Error,
     pub dir: Option<Box<Path>>,
 }
@@ -57,7 +57,7 @@ impl From<Error> for Failure {
 
 impl Failure {
     /// Prints the error. A run that has not started also has a rule, with its remedy.
-    pub fn print(&self) {
+    pub(crate) fn print(&self) {
         stdio::print_error(format_args!("checker: {}", self.error));
         let results = self.dir.as_deref().and_then(|dir| Results::read(dir).ok());
         if let Some(results) = results.filter(|results| results.history.is_null())
@@ -80,11 +80,11 @@ impl Conclusion {
         Conclusion::new(kind, decision.accepted().or(decision.verdict()), decision.code())
     }
 
-    pub fn of_error(exit_code: u8, error: String) -> Conclusion {
+    pub(crate) fn of_error(exit_code: u8, error: String) -> Conclusion {
         Conclusion { error: Some(error), ..Conclusion::new(Kind::Error, None, exit_code) }
     }
 
-    pub fn of_failure(Failure { error, dir }: &Failure) -> Conclusion {
+    pub(crate) fn of_failure(Failure { error, dir }: &Failure) -> Conclusion {
         let Some(dir) = dir.as_ref().filter(|dir| dir.is_dir()) else {
             return Conclusion::of_error(error.code(), error.to_string());
         };
@@ -179,7 +179,7 @@ impl Conclusion {
     }
 
     /// The object, without passwords.
-    pub fn json(&self) -> Json {
+    pub(crate) fn json(&self) -> Json {
         let mut object = self.details.clone();
         for (key, value) in json!(self).as_object().into_iter().flatten() {
             object[key] = value.clone();

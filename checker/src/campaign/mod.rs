@@ -51,7 +51,7 @@ pub(crate) use shrink::shrink;
 pub(crate) use single::{ReplayRequest, plan_replay};
 
 /// The runs of one command line.
-pub enum Request {
+pub(crate) enum Request {
     Test(Box<Campaign>),
     /// A campaign for each of several schedules, in their order.
     Schedules(Vec<Campaign>),
@@ -60,7 +60,7 @@ pub enum Request {
 
 /// A test with its seeds.
 #[derive(Clone, Debug)]
-pub struct Campaign {
+pub(crate) struct Campaign {
     pub test: Test,
     /// The first seed, which may belong to another shard.
     pub seed: u64,
@@ -89,7 +89,7 @@ struct Prepared<'a> {
 
 /// Where the results go.
 #[derive(Clone, Debug)]
-pub struct OutputOptions {
+pub(crate) struct OutputOptions {
     pub store: PathBuf,
     pub junit: Option<PathBuf>,
     /// Whether valid runs keep the data directories of their nodes.
@@ -100,7 +100,7 @@ impl Request {
     /// Performs all runs, and prints their results. Fails if the arguments
     /// are wrong, or if a single run has no verdict. Call it only from the main thread, because nodes
     /// end with the thread that starts them.
-    pub fn run(&self) -> Result<Conclusion, Failure> {
+    pub(crate) fn run(&self) -> Result<Conclusion, Failure> {
         match self {
             Request::Test(campaign) => {
                 let junit = JunitFile::new(campaign.output.junit.as_deref());

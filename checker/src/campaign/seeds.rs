@@ -30,7 +30,7 @@ const WHOLE: Shard = Shard { number: 1, count: 1 };
 
 impl Seeds {
     /// Fails with advice if a shard would be empty, or a seed too large. `count`: at least 1.
-    pub fn new(first: u64, count: u32, shard: Option<Shard>) -> Result<Seeds, String> {
+    pub(crate) fn new(first: u64, count: u32, shard: Option<Shard>) -> Result<Seeds, String> {
         let shard = shard.unwrap_or(WHOLE);
         if shard.count > count {
             return Err(format!(
@@ -48,51 +48,51 @@ impl Seeds {
     }
 
     /// Whether the invariants hold, which a file may break.
-    pub fn is_consistent(self) -> bool {
+    pub(crate) fn is_consistent(self) -> bool {
         (1..=self.shard.count).contains(&self.shard.number)
             && Seeds::new(self.first, self.count, Some(self.shard)).is_ok()
     }
 
     /// As many seeds from another first one, if they fit into 64 bits.
-    pub fn starting_at(self, first: u64) -> Seeds {
+    pub(crate) fn starting_at(self, first: u64) -> Seeds {
         Seeds::new(first, self.count, Some(self.shard)).unwrap_or(self)
     }
 
     /// The seeds that can be added.
-    pub fn nearby(self) -> RangeInclusive<u64> {
+    pub(crate) fn nearby(self) -> RangeInclusive<u64> {
         let last = self.first.saturating_add(63);
         last - 63..=last
     }
 
     /// Adds one of [`Seeds::nearby`] to the first shard, unless some shard has it.
-    pub fn including(self, seed: u64) -> Seeds {
+    pub(crate) fn including(self, seed: u64) -> Seeds {
         if self.shard.number > 1 || self.of_all_shards().contains(&seed) {
             return self;
         }
         Seeds { added_bits: self.added_bits | 1 << (seed - self.nearby().start()), ..self }
     }
 
-    pub fn added(self) -> impl Iterator<Item = u64> {
+    pub(crate) fn added(self) -> impl Iterator<Item = u64> {
         self.nearby()
             .zip(0..)
             .filter(move |(_, bit)| self.added_bits >> bit & 1 == 1)
             .map(|(seed, _)| seed)
     }
 
-    pub fn shard(self) -> Shard {
+    pub(crate) fn shard(self) -> Shard {
         self.shard
     }
 
-    pub fn first_of_all(self) -> u64 {
+    pub(crate) fn first_of_all(self) -> u64 {
         self.first
     }
 
-    pub fn of_all_shards(self) -> RangeInclusive<u64> {
+    pub(crate) fn of_all_shards(self) -> RangeInclusive<u64> {
         self.first..=self.first + u64::from(self.count - 1)
     }
 
     /// Whether this shard has a seed.
-    pub fn contains(self, seed: u64) -> bool {
+    pub(crate) fn contains(self, seed: u64) -> bool {
         if self.added().any(|added| added == seed) {
             return true;
         }
@@ -101,12 +101,12 @@ impl Seeds {
     }
 
     /// The seeds of this shard; at least one. The consecutive ones come first, ascending.
-    pub fn of_shard(self) -> impl Iterator<Item = u64> {
+    pub(crate) fn of_shard(self) -> impl Iterator<Item = u64> {
         (0..).map_while(move |index| self.at(index))
     }
 
     /// The seed of this shard with this index, if there is one. Shards take turns.
-    pub fn at(self, index: usize) -> Option<u64> {
+    pub(crate) fn at(self, index: usize) -> Option<u64> {
         if let Some(index) = index.checked_sub(self.consecutive_count()) {
             return self.added().nth(index);
         }
@@ -115,12 +115,12 @@ impl Seeds {
     }
 
     /// The first seed of this shard.
-    pub fn first(self) -> u64 {
+    pub(crate) fn first(self) -> u64 {
         self.at(0).expect("a shard has a seed")
     }
 
     /// Number of the seeds of this shard.
-    pub fn count(self) -> usize {
+    pub(crate) fn count(self) -> usize {
         self.consecutive_count() + self.added_bits.count_ones() as usize
     }
 

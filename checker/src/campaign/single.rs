@@ -24,7 +24,7 @@ use crate::verdict::many::{Covered, ManyRuns, RunResult, decide_many};
 use crate::{machine, output, storage, terminal};
 
 /// The command line of `checker run --replay`.
-pub struct ReplayRequest {
+pub(crate) struct ReplayRequest {
     pub replay: Replay,
     /// `--shrink`, and its `--tries`.
     pub shrinks: bool,
@@ -73,7 +73,7 @@ impl ReplayRequest {
 }
 
 /// Plans a replay on this machine, and prints the remarks.
-pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
+pub(crate) fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
     let Planned { plan, remarks } = storage::plan_replay(replay, machine::machine_for)?;
     remarks.into_iter().for_each(terminal::print_once);
     Ok(plan)

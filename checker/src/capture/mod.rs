@@ -126,12 +126,12 @@ impl Capture {
 
 impl Fate {
     /// Whether a fault has taken bytes of a write from the place where the program expects them.
-    pub fn is_loss(self) -> bool {
+    pub(crate) fn is_loss(self) -> bool {
         matches!(self, Fate::Lost | Fate::PartlyLost | Fate::SyncFailed | Fate::RenameUndone)
     }
 
     /// The fate in words, as in `late by 812.000 ms`.
-    pub fn with_delay(self, delay_us: u64) -> impl Display {
+    pub(crate) fn with_delay(self, delay_us: u64) -> impl Display {
         let (_, words) = FATES.iter().find(|(fate, _)| *fate == self).expect("all have words");
         fmt::from_fn(move |f| {
             f.write_str(words)?;

@@ -56,7 +56,7 @@ struct FileWrites {
 
 impl Recorder {
     /// `violation_ns`: the time in the history up to which later frames replace the oldest ones.
-    pub fn new(plan: &Plan, violation_ns: Option<u64>) -> Recorder {
+    pub(crate) fn new(plan: &Plan, violation_ns: Option<u64>) -> Recorder {
         let latencies = plan.faults.schedule.faults().filter_map(|step| step.fault.lateness());
         let latency_ms = latencies.map(|lateness| lateness.latency_ms).max().unwrap_or(0);
         Recorder {
@@ -74,7 +74,7 @@ impl Recorder {
         }
     }
 
-    pub fn add(&mut self, time_ns: u64, event: Event, bytes: Vec<u8>) {
+    pub(crate) fn add(&mut self, time_ns: u64, event: Event, bytes: Vec<u8>) {
         self.end_ns = time_ns;
         match event {
             Event::Origin => self.origin_ns = Some(time_ns),
@@ -105,7 +105,11 @@ impl Recorder {
     }
 
     /// Writes the capture into the directory of the run.
-    pub fn finish(self, dir: &Path, reader: Option<Box<dyn PacketReader>>) -> io::Result<()> {
+    pub(crate) fn finish(
+        self,
+        dir: &Path,
+        reader: Option<Box<dyn PacketReader>>,
+    ) -> io::Result<()> {
         let mut capture = self.into_capture();
         if let Some(mut reader) = reader {
             capture.dissect(&mut *reader);

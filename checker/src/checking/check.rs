@@ -13,7 +13,7 @@ use super::{
 use crate::exit_code::Verdict;
 
 /// A history with its verdicts.
-pub struct CheckedFile<'a> {
+pub(crate) struct CheckedFile<'a> {
     pub name: &'a str,
     pub history: History,
     pub verdicts: Box<dyn Verdicts>,
@@ -62,50 +62,50 @@ impl<'a> CheckedFile<'a> {
         }
     }
 
-    pub fn keys(&self) -> usize {
+    pub(crate) fn keys(&self) -> usize {
         self.verdicts.keys(&self.history)
     }
 
-    pub fn terms(&self) -> Terms {
+    pub(crate) fn terms(&self) -> Terms {
         self.verdicts.terms()
     }
 
-    pub fn violations(&self) -> Violations<'_> {
+    pub(crate) fn violations(&self) -> Violations<'_> {
         self.verdicts.violations(&self.history)
     }
 
     /// A result that is not linearizable, but possible at the required level, in one sentence.
-    pub fn tolerated(&self) -> Option<&str> {
+    pub(crate) fn tolerated(&self) -> Option<&str> {
         self.verdicts.tolerated().filter(|_| self.verdict == Verdict::Valid)
     }
 
     /// A sentence for each nearby reading of the history under which it may be valid.
-    pub fn advice(&self) -> Vec<String> {
+    pub(crate) fn advice(&self) -> Vec<String> {
         let on_nil = self.with_nil_any.map(Verdict::name).map(|verdict| {
             format!("if a read of nil means an unknown result, the verdict is {verdict}: --nil any")
         });
         on_nil.into_iter().chain(self.other_reading.clone()).collect()
     }
 
-    pub fn undecided(&self) -> Vec<Undecided> {
+    pub(crate) fn undecided(&self) -> Vec<Undecided> {
         self.unchecked.iter().cloned().chain(self.verdicts.undecided(&self.history)).collect()
     }
 
     /// The time at which the earliest violation becomes apparent, in nanoseconds on the clock of
     /// the events. `None` if nothing is invalid, or if the history has no times.
-    pub fn shows_at_ns(&self) -> Option<u64> {
+    pub(crate) fn shows_at_ns(&self) -> Option<u64> {
         let earliest = self.violations().listed.map(|violation| violation.shows_at).min()?;
         self.history.events.time(earliest)?.try_into().ok()
     }
 
     /// Explains the first violation in one sentence. `None` if nothing is invalid.
-    pub fn first_violation(&self) -> Option<String> {
+    pub(crate) fn first_violation(&self) -> Option<String> {
         self.violations().listed.next().map(|violation| violation.sentence)
     }
 }
 
 /// Reads and checks one file.
-pub fn check_file<'a>(
+pub(crate) fn check_file<'a>(
     settings: &Settings,
     file: &Path,
     name: &'a str,
@@ -122,7 +122,7 @@ pub fn check_file<'a>(
     Ok(CheckedFile { with_nil_any, other_reading, took: started.elapsed(), ..checked })
 }
 
-pub fn check_history<'a>(
+pub(crate) fn check_history<'a>(
     settings: &Settings,
     mut history: History,
     name: &'a str,

@@ -17,7 +17,7 @@ const FAULT_CHARS_MAX: usize = 160;
 
 /// Returns a line for each event of the last faults around a violation, with its time in seconds. For a lost
 /// write, these are the faults between that write and the read that lacks it.
-pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
+pub(crate) fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
     let events = match violation.loss() {
         Some((write, read)) => faults_between(history, write, read),
         None => faults_around(history, &violation.operations),
@@ -49,7 +49,10 @@ fn first_shown(events: &[&Fault]) -> usize {
 }
 
 /// The completion of the last operation that showed data which the offending one lacks, and a sentence about it.
-pub fn last_sign_of_data(history: &History, violation: &Violation) -> Option<(Rank, String)> {
+pub(crate) fn last_sign_of_data(
+    history: &History,
+    violation: &Violation,
+) -> Option<(Rank, String)> {
     let read = &violation.operations[violation.offending?];
     let (rank, process) = last_proof(history, read.invoke)?;
     let sentence = format!(

@@ -14,7 +14,7 @@ use crate::terminal::typed;
 
 /// The verdict under `--nil any`, if `checked` is invalid only because of reads of nil.
 /// `took`: the time of the first check, which bounds the second.
-pub fn with_nil_any(
+pub(super) fn with_nil_any(
     settings: &Settings,
     checked: &CheckedFile<'_>,
     took: Duration,
@@ -48,7 +48,11 @@ pub fn with_nil_any(
 }
 
 /// Advice if reads of registers return a value that no client wrote, and that has a harmless explanation.
-pub fn other(settings: &Settings, checked: &CheckedFile<'_>, took: Duration) -> Option<String> {
+pub(super) fn other(
+    settings: &Settings,
+    checked: &CheckedFile<'_>,
+    took: Duration,
+) -> Option<String> {
     let (history, values) = (&checked.history, &checked.history.values);
     if checked.verdict != Verdict::Invalid || settings.files.is_empty() {
         return None;

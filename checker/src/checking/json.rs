@@ -11,7 +11,7 @@ use super::check::CheckedFile;
 use super::{Settings, Violation, notes};
 
 /// The verdict on a file, with all violations and undecided keys.
-pub fn line(settings: &Settings, checked: &CheckedFile<'_>) -> Json {
+pub(crate) fn line(settings: &Settings, checked: &CheckedFile<'_>) -> Json {
     let history = &checked.history;
     let mut line = json!({
         "file": checked.name,
@@ -27,7 +27,7 @@ pub fn line(settings: &Settings, checked: &CheckedFile<'_>) -> Json {
 }
 
 /// Formats an error as `FILE:LINE: reason`.
-pub fn located(name: &str, error: &ReadError) -> String {
+pub(crate) fn located(name: &str, error: &ReadError) -> String {
     match error {
         ReadError::Io(error) => format!("{name}: {error}"),
         ReadError::Malformed { line, why } => format!("{name}:{line}: {why}"),
@@ -35,17 +35,17 @@ pub fn located(name: &str, error: &ReadError) -> String {
 }
 
 /// The error of a file that cannot be read.
-pub fn error_line(name: &str, error: &ReadError) -> Json {
+pub(crate) fn error_line(name: &str, error: &ReadError) -> Json {
     json!({ "file": name, "verdict": "unreadable", "error": located(name, error) })
 }
 
 /// Writes an object without its closing brace, so that more fields can follow.
-pub fn write_open(out: &mut dyn Write, object: &Json) -> io::Result<()> {
+pub(crate) fn write_open(out: &mut dyn Write, object: &Json) -> io::Result<()> {
     let text = object.to_string();
     out.write_all(text.strip_suffix('}').expect("an object ends in a brace").as_bytes())
 }
 
-pub fn write_line(out: &mut impl Write, line: &Json) -> io::Result<()> {
+pub(crate) fn write_line(out: &mut impl Write, line: &Json) -> io::Result<()> {
     serde_json::to_writer(&mut *out, line)?;
     out.write_all(b"\n")
 }
@@ -78,7 +78,7 @@ pub(super) fn operation(history: &History, row: &Row) -> Json {
 }
 
 /// The line and the time of the event with this rank. `None` for [`Rank::NEVER`].
-pub fn event(history: &History, rank: Rank) -> Option<Json> {
+pub(crate) fn event(history: &History, rank: Rank) -> Option<Json> {
     let is_known = rank != Rank::NEVER;
     is_known
         .then(|| json!({ "line": history.events.line(rank), "time": history.events.time(rank) }))

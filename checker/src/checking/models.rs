@@ -12,7 +12,7 @@ use quorate_harness::workloads;
 
 /// The operations of a history, and what they promise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Model {
+pub(crate) enum Model {
     CasRegister,
     KvAppend,
     EventualRegister,
@@ -59,7 +59,7 @@ const ALL: &[(Model, &str, &[&str])] = &[
 
 impl Model {
     /// The name on the command line.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Model::CasRegister => "cas-register",
             Model::KvAppend => "kv-append",
@@ -75,13 +75,13 @@ impl Model {
     }
 
     /// The model by which Maelstrom checks its workload of this name.
-    pub fn of_maelstrom(workload: &str) -> Option<Model> {
+    pub(crate) fn of_maelstrom(workload: &str) -> Option<Model> {
         let is_its = workloads::maelstrom::ALL.iter().any(|it| it.name == workload);
         Model::from_str(workload, false).ok().filter(|_| is_its)
     }
 
     /// The default of `--consistency`, if the model has its own.
-    pub fn level(self) -> Option<Level> {
+    pub(crate) fn level(self) -> Option<Level> {
         (self == Model::LongFork).then_some(Level::SnapshotIsolation)
     }
 }

@@ -15,7 +15,7 @@ use crate::terminal::typed;
 const FIELDS_MAX: usize = 5;
 
 /// The decisions of the reader, as parts of the line with the verdict.
-pub fn of_reading(history: &History) -> Vec<String> {
+pub(crate) fn of_reading(history: &History) -> Vec<String> {
     let (notes, mut parts) = (&history.notes, Vec::new());
     if notes.is_ordered_by_time {
         parts.push(String::from("ordered by time"));
@@ -36,7 +36,7 @@ pub fn of_reading(history: &History) -> Vec<String> {
 
 /// The reason for the verdict *unknown*, if no model has checked some results, and neither the user nor the
 /// format has declared their fields as ignorable.
-pub fn unchecked(settings: &Settings, notes: &Notes) -> Option<Undecided> {
+pub(crate) fn unchecked(settings: &Settings, notes: &Notes) -> Option<Undecided> {
     if let Some(Mistake { first, remedy, .. }) = &settings.client_mistake {
         let sentence = format!("the history lacks results, or has wrong ones: {first}");
         return Some(Undecided {
@@ -68,7 +68,7 @@ fn unchecked_results(notes: &Notes) -> Vec<String> {
 }
 
 /// Adds the notes that apply to `line`, the JSON object of the file, and names its clients.
-pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
+pub(crate) fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
     let (events, notes) = (&checked.history.events, &checked.history.notes);
     name_clients(events, line);
     let results = unchecked_results(notes);
@@ -89,7 +89,7 @@ pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
 }
 
 /// Adds `client` beside each `process` with a name.
-pub fn name_clients(events: &Events, json: &mut Json) {
+pub(crate) fn name_clients(events: &Events, json: &mut Json) {
     match json {
         Json::Array(parts) => parts.iter_mut().for_each(|part| name_clients(events, part)),
         Json::Object(fields) => {

@@ -18,7 +18,7 @@ use crate::terminal::typed;
 /// Width of the output if it is not a terminal.
 const COLUMNS: usize = 100;
 
-pub fn write(
+pub(crate) fn write(
     out: &mut crate::terminal::Escaping<impl Write>,
     settings: &Settings,
     checked: &CheckedFile<'_>,
@@ -49,7 +49,11 @@ pub fn write(
 }
 
 /// Prints a line such as `12 files: 11 valid, 1 invalid · 84 ms`, the best verdict first.
-pub fn write_summary(out: &mut impl Write, verdicts: &[Verdict], took: Duration) -> io::Result<()> {
+pub(crate) fn write_summary(
+    out: &mut impl Write,
+    verdicts: &[Verdict],
+    took: Duration,
+) -> io::Result<()> {
     let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
     verdicts.iter().for_each(|&verdict| *counts.entry(verdict).or_default() += 1);
     let counts = counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.name()));
@@ -58,7 +62,7 @@ pub fn write_summary(out: &mut impl Write, verdicts: &[Verdict], took: Duration)
     writeln!(out, "{files}: {} · {} ms", counts.join(", "), took.as_millis())
 }
 
-pub fn verdict_line(settings: &Settings, checked: &CheckedFile<'_>) -> String {
+pub(crate) fn verdict_line(settings: &Settings, checked: &CheckedFile<'_>) -> String {
     format!(
         "{}: {} · {}",
         printable(checked.name),
@@ -93,7 +97,7 @@ fn facts(settings: &Settings, checked: &CheckedFile<'_>) -> String {
 }
 
 /// The command that checks this file again.
-pub fn command(settings: &Settings, name: &str) -> String {
+pub(crate) fn command(settings: &Settings, name: &str) -> String {
     let mut words = vec![String::from("checker"), String::from("verify")];
     words.extend(settings.switches.iter().cloned());
     words.push(typed(name));
@@ -101,7 +105,7 @@ pub fn command(settings: &Settings, name: &str) -> String {
 }
 
 /// Prints the reasons why a history is not valid.
-pub fn explain(out: &mut impl Write, checked: &CheckedFile<'_>) -> io::Result<()> {
+pub(crate) fn explain(out: &mut impl Write, checked: &CheckedFile<'_>) -> io::Result<()> {
     let (unproven, unknown): (Vec<_>, Vec<_>) =
         checked.undecided().into_iter().partition(|one| one.verdict == Verdict::Unproven);
     // Violations matter more.

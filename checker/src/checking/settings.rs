@@ -13,7 +13,7 @@ use super::Model;
 
 /// The options of `checker verify`.
 #[derive(Clone, Debug, Default)]
-pub struct Settings {
+pub(crate) struct Settings {
     /// The histories; `-` is standard input.
     pub files: Vec<PathBuf>,
     /// The format of all files. `None`: detected for each.
@@ -98,7 +98,7 @@ impl Settings {
     }
 
     /// The settings for a history of `checker run`. `consistency`: the level of its transactions.
-    pub fn of_own(consistency: Option<Level>) -> Settings {
+    pub(crate) fn of_own(consistency: Option<Level>) -> Settings {
         let pairing = Pairing { keyed: Keyed::Yes, ..Pairing::default() };
         Settings { format: Some(Format::Jsonl), consistency, pairing, ..Settings::default() }
     }

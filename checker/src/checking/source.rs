@@ -9,13 +9,13 @@ const NAMES: [&str; 5] =
     ["history.edn", "history.jsonl", "history.json", "history.txt", "jepsen.log"];
 
 /// The best history in `path`, if that is a directory with one. Otherwise `path`.
-pub fn chosen(path: &Path) -> PathBuf {
+pub(crate) fn chosen(path: &Path) -> PathBuf {
     history_in(path).unwrap_or_else(|| path.to_path_buf())
 }
 
 /// The operations of all clients in a report of etcd's robustness tests, joined in the order of
 /// their directories. `None` if `dir` is not such a report.
-pub fn of_etcd(dir: &Path) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn of_etcd(dir: &Path) -> io::Result<Option<Vec<u8>>> {
     let clients = fs::read_dir(dir)?.map(|entry| Ok(entry?.path().join("operations.json")));
     let mut files = clients.collect::<io::Result<Vec<PathBuf>>>()?;
     files.retain(|file| file.is_file());
@@ -29,7 +29,7 @@ pub fn of_etcd(dir: &Path) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// The error for a directory without a history. Names a test below it, if there is one.
-pub fn no_history(dir: &Path) -> io::Error {
+pub(crate) fn no_history(dir: &Path) -> io::Error {
     let why = match test_below(dir, 2) {
         Some(test) => {
             format!("a directory of tests, not of one test; name one, such as {}", test.display())

@@ -12,10 +12,10 @@ use serde_json::Value as Json;
 use crate::exit_code::Verdict;
 
 /// Maximum number of violations to explain. More explanations would hide the first one.
-pub const VIOLATIONS_MAX: usize = 3;
+pub(crate) const VIOLATIONS_MAX: usize = 3;
 
 /// The verdicts on a history. The argument `history` is always the one that was checked.
-pub trait Verdicts {
+pub(crate) trait Verdicts {
     /// The worst verdict.
     fn verdict(&self, history: &History) -> Verdict;
 
@@ -62,7 +62,7 @@ pub trait Verdicts {
 }
 
 /// The words for what was checked.
-pub struct Terms {
+pub(crate) struct Terms {
     /// The type of the objects, or the levels that hold. `None` if there is nothing to add to the
     /// verdict.
     pub model: Option<String>,
@@ -73,7 +73,7 @@ pub struct Terms {
 }
 
 /// The violations of a history.
-pub struct Violations<'a> {
+pub(crate) struct Violations<'a> {
     /// One violation for each cause, the most important one first. Each is explained only when it is
     /// taken.
     pub listed: Box<dyn Iterator<Item = Violation> + 'a>,
@@ -83,7 +83,7 @@ pub struct Violations<'a> {
 
 impl Violations<'_> {
     /// Returns the first causes, and the number of violations for which they do not stand.
-    pub fn shown(self) -> (Vec<Violation>, u64) {
+    pub(crate) fn shown(self) -> (Vec<Violation>, u64) {
         let shown: Vec<Violation> = self.listed.take(VIOLATIONS_MAX).collect();
         let covered: u64 = shown.iter().map(|one| one.count).sum();
         (shown, self.count - covered)
@@ -91,7 +91,7 @@ impl Violations<'_> {
 }
 
 /// A counterexample in words. [`History::events`] has the lines and times of its ranks.
-pub struct Violation {
+pub(crate) struct Violation {
     /// The stable name of its kind, such as `stale-read` or `G1a`.
     pub kind: String,
     /// The violation in one sentence: `key k3: stale read: process 4's …`.
@@ -125,7 +125,7 @@ pub struct Violation {
 
 /// A part of a history without a verdict.
 #[derive(Clone)]
-pub struct Undecided {
+pub(crate) struct Undecided {
     /// [`Verdict::Unknown`] or [`Verdict::Unproven`].
     pub verdict: Verdict,
     /// The part and the reason.
@@ -136,7 +136,7 @@ pub struct Undecided {
 
 impl Violation {
     /// Creates a violation that becomes apparent when the last of `operations` completes.
-    pub fn new(
+    pub(crate) fn new(
         kind: &str,
         sentence: String,
         operations: Vec<Row>,
@@ -163,7 +163,7 @@ impl Violation {
     }
 
     /// Adds the reasons and the order of `explanation`, if there is one.
-    pub fn explained(self, explanation: Option<&Explanation>) -> Self {
+    pub(crate) fn explained(self, explanation: Option<&Explanation>) -> Self {
         let Some(explanation) = explanation else { return self };
         Violation {
             reasons: explanation.reasons.clone(),
@@ -173,7 +173,7 @@ impl Violation {
     }
 
     /// If a read lacks a write that was acknowledged before it completed: that write, and the read.
-    pub fn loss(&self) -> Option<(&Row, &Row)> {
+    pub(crate) fn loss(&self) -> Option<(&Row, &Row)> {
         let write = &self.operations[self.missed_write?];
         let read = &self.operations[self.offending?];
         (write.complete < read.complete).then_some((write, read))
@@ -181,7 +181,7 @@ impl Violation {
 
     /// Lets this violation stand for `count` of its kind. `keys`: on how many keys they are, if that
     /// is known.
-    pub fn one_of(self, count: u64, keys: Option<usize>) -> Self {
+    pub(crate) fn one_of(self, count: u64, keys: Option<usize>) -> Self {
         let keys =
             keys.map_or(String::new(), |keys| format!(", on {}", counted(keys as u64, "key")));
         let others = (count > 1).then(|| format!("{count} violations of this kind in all{keys}"));
@@ -190,7 +190,7 @@ impl Violation {
 }
 
 /// The rank of the last event of `operations`.
-pub fn shows_at(operations: &[Row]) -> Rank {
+pub(crate) fn shows_at(operations: &[Row]) -> Rank {
     let completed = operations.iter().map(|row| row.complete).filter(|&at| at != Rank::NEVER);
     let invoked = operations.iter().map(|row| row.invoke);
     completed.chain(invoked).max().unwrap_or(Rank(0))

@@ -14,7 +14,7 @@ use crate::machine::{self, Probe};
 
 /// Prints a line for each feature, and then each obstacle once, with its remedy. Fails if there is
 /// no sandbox.
-pub fn doctor() -> Result<(), Error> {
+pub(crate) fn doctor() -> Result<(), Error> {
     if let Some(probe) = machine::requested_probe() {
         return stdio::print(format_args!("{}\n", serde_json::json!(probe)))
             .map_err(Error::io("standard output"));

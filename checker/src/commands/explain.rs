@@ -15,7 +15,7 @@ const COVERAGE: &str = "This rule belongs to the minimum coverage: what a run mu
     be valid. If a run lacks that at its time limit, the checker extends the load.";
 
 /// `topic`: a rule, a waiver, a verdict or its exit code, or the directory of a run; `None` for a list of all rules.
-pub fn explain(topic: Option<&str>) -> Result<(), Error> {
+pub(super) fn explain(topic: Option<&str>) -> Result<(), Error> {
     let text = match topic {
         None => list(|_| true),
         Some(topic) => text_of(topic).map_err(|why| Error::WithCode(BAD_ARGUMENTS, why))?,

@@ -16,7 +16,7 @@ use crate::report;
 
 /// Show past runs and their reports in a browser
 #[derive(Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// The address to listen at
     #[arg(short = 'b', long, value_name = "HOST", default_value = "127.0.0.1", value_parser = host)]
     host: IpAddr,
@@ -31,7 +31,7 @@ pub struct Options {
 }
 
 /// Serves until the program is ended. Fails with the cause and the remedy.
-pub fn serve(Options { host, port, store }: &Options) -> Result<(), String> {
+pub(super) fn serve(Options { host, port, store }: &Options) -> Result<(), String> {
     let missing =
         |error| format!("{}: {error}; run a test first, or give --store", store.display());
     let store = store.canonicalize().map_err(missing)?;

@@ -25,7 +25,7 @@ pub(crate) fn is_wrong_path(error: &io::Error) -> bool {
 
 /// An error in a file or directory of the store.
 #[derive(Debug)]
-pub struct FileError {
+pub(crate) struct FileError {
     path: PathBuf,
     why: String,
     code: u8,
@@ -33,7 +33,7 @@ pub struct FileError {
 
 impl FileError {
     /// The exit code of this error.
-    pub fn code(&self) -> u8 {
+    pub(crate) fn code(&self) -> u8 {
         self.code
     }
 

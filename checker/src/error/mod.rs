@@ -15,12 +15,12 @@ use crate::exit_code::{BAD_ARGUMENTS, CHECKER_FAILED};
 
 pub(crate) mod file;
 
-pub use file::FileError;
+pub(crate) use file::FileError;
 pub(crate) use file::is_wrong_path;
 
 /// An error that prevents a verdict.
 #[derive(Debug)]
-pub enum Error {
+pub(crate) enum Error {
     /// The node program does not exist.
     NoProgram(PathBuf),
     /// This machine or system does not support a kind of fault. Contains the reason.
@@ -56,7 +56,7 @@ pub enum Error {
 
 impl Error {
     /// The exit code of this error.
-    pub fn code(&self) -> u8 {
+    pub(crate) fn code(&self) -> u8 {
         match self {
             Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
             Error::Description(_) => BAD_ARGUMENTS,
@@ -157,7 +157,7 @@ pub(crate) fn code_of_path_error(error: &io::Error) -> u8 {
 }
 
 /// Describes an error of the operating system, with the remedy if it has a usual one.
-pub fn with_remedy(error: &io::Error) -> String {
+pub(crate) fn with_remedy(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::StorageFull => format!("{error}; {}", file::FULL_STORE_REMEDY),
         io::ErrorKind::AddrInUse => String::from(

@@ -67,7 +67,7 @@ fn cause_of_violation(violation: &Violation) -> String {
 
 impl Output<'_> {
     /// The cause of the verdict, and that of every other accusation. The accepted ones come last.
-    pub fn causes(&self) -> Vec<Cause> {
+    pub(crate) fn causes(&self) -> Vec<Cause> {
         let mut findings = self.outcome.causes().into_iter();
         let first = findings.next();
         let accusations = findings.filter(|finding| finding.is_accusation());
@@ -85,7 +85,7 @@ impl Output<'_> {
     }
 
     /// At least one. A history has one for each kind of its violations.
-    pub fn causes_of(&self, finding: &Finding) -> Vec<Cause> {
+    pub(crate) fn causes_of(&self, finding: &Finding) -> Vec<Cause> {
         let name = match (&finding.evidence, self.checked) {
             (Evidence::History, Some(checked)) if finding.rule == rules::VIOLATION => {
                 return self.causes_of_history(finding, checked);

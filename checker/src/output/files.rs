@@ -13,7 +13,7 @@ use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding};
 
 impl Output<'_> {
-    pub fn results(&self) -> Results {
+    pub(crate) fn results(&self) -> Results {
         let Output { plan, record, checked, outcome, .. } = self;
         let started_at = record.started_at.unwrap_or_else(SystemTime::now);
         let replay = if record.started_at.is_some() {
@@ -79,7 +79,7 @@ impl Output<'_> {
     }
 
     /// Writes all files but the report. `calls`: the record of a deterministic run.
-    pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
+    pub(crate) fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
         let Output { plan, dir, record, .. } = self;
         let mut json = results.json(&plan.all_functions());
         if !record.ignored.is_empty() {

@@ -18,7 +18,7 @@ use crate::verdict::{Evidence, Finding, rules};
 
 impl Output<'_> {
     /// The most important reason why the run is not valid.
-    pub fn main_reason(&self) -> Option<String> {
+    pub(crate) fn main_reason(&self) -> Option<String> {
         if self.outcome.verdict.is_accusation() {
             return self.causes().into_iter().next().map(|cause| cause.reason);
         }
@@ -80,7 +80,7 @@ impl Output<'_> {
     }
 
     /// The most frequent one, unless the run has passed, or its reasons already quote it as the end of a node.
-    pub fn stack_trace(&self) -> Option<String> {
+    pub(crate) fn stack_trace(&self) -> Option<String> {
         if self.outcome.verdict == Verdict::Valid || self.outcome.is_accepted() {
             return None;
         }

@@ -95,7 +95,7 @@ impl Shortage {
     }
 
     /// The function with the most failures of those that have never succeeded.
-    pub fn constant_failure(record: &RunRecord) -> Option<Shortage> {
+    pub(crate) fn constant_failure(record: &RunRecord) -> Option<Shortage> {
         let all = record.load.availability.failures.iter();
         let hopeless = all.filter(|(function, _)| record.ok.of(function) == 0);
         let (function, failures) =
@@ -112,7 +112,7 @@ impl Shortage {
     }
 
     /// Whether a machine that is too busy can cause it.
-    pub fn may_be_overload(&self) -> bool {
+    pub(crate) fn may_be_overload(&self) -> bool {
         matches!(self, Shortage::Errors { .. } | Shortage::Outage | Shortage::SlowSystem { .. })
     }
 }

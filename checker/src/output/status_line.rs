@@ -8,10 +8,10 @@ use quorate_harness::load::Recorder;
 use quorate_terminal::stdio;
 
 /// A progress bar on standard error. Does nothing if that is not a terminal.
-pub struct StatusLine(Option<ProgressBar>);
+pub(crate) struct StatusLine(Option<ProgressBar>);
 
 impl StatusLine {
-    pub fn new(time_limit: Duration) -> StatusLine {
+    pub(crate) fn new(time_limit: Duration) -> StatusLine {
         let style = ProgressStyle::with_template("[{bar:20}] {wide_msg}");
         let style = style.expect("the template is valid").progress_chars("=> ");
         let bar = || ProgressBar::new(time_limit.as_millis() as u64).with_style(style);
@@ -19,26 +19,26 @@ impl StatusLine {
     }
 
     /// Whether standard error is a terminal, so that the line is visible.
-    pub fn is_seen(&self) -> bool {
+    pub(crate) fn is_seen(&self) -> bool {
         self.0.is_some()
     }
 
     /// Updates the line. `state` is called only if there is a terminal.
-    pub fn show(&self, elapsed: Duration, state: impl FnOnce() -> String) {
+    pub(crate) fn show(&self, elapsed: Duration, state: impl FnOnce() -> String) {
         self.show_at(elapsed.as_millis() as u64, || {
             format!("{} s · {}", elapsed.as_secs(), state())
         });
     }
 
     /// As [`StatusLine::show`], at a position in milliseconds of the limit, and with the whole text.
-    pub fn show_at(&self, position: u64, text: impl FnOnce() -> String) {
+    pub(crate) fn show_at(&self, position: u64, text: impl FnOnce() -> String) {
         let Some(bar) = &self.0 else { return };
         bar.set_position(position);
         bar.set_message(text());
     }
 
     /// Prints lines that stay.
-    pub fn print_above(&self, lines: &[String]) {
+    pub(crate) fn print_above(&self, lines: &[String]) {
         for line in lines {
             match &self.0 {
                 Some(bar) => bar.suspend(|| stdio::print_error(line)),
@@ -47,7 +47,7 @@ impl StatusLine {
         }
     }
 
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         self.0.iter().for_each(ProgressBar::finish_and_clear);
     }
 }

@@ -27,7 +27,7 @@ const EXIT_MESSAGES_MAX: usize = 3;
 
 impl Output<'_> {
     /// The lines with the verdict and the commands to repeat the run.
-    pub fn headline(&self, checked: &CheckedFile<'_>) -> String {
+    pub(crate) fn headline(&self, checked: &CheckedFile<'_>) -> String {
         let Output { plan, record, outcome, .. } = self;
         let mut text = format!(
             "{} · {} of {} succeeded",
@@ -57,7 +57,7 @@ impl Output<'_> {
     }
 
     /// The lines that follow the headline.
-    pub fn details(&self, checked: &CheckedFile<'_>, results: &Results) -> String {
+    pub(crate) fn details(&self, checked: &CheckedFile<'_>, results: &Results) -> String {
         let remedies = results.rules_with_remedies();
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;

@@ -25,7 +25,7 @@ const VALUE_MAX: u64 = 1 << 50;
 
 /// One value of `--budget`, in the unit of its field in [`Budgets`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum BudgetOption {
+pub(crate) enum BudgetOption {
     Disk(u64),
     Log(u64),
     Line(u64),
@@ -152,7 +152,7 @@ pub(crate) fn volume(plan: &Plan) -> Volume {
 }
 
 /// Parses a number of bytes such as `4096`, `64k` or `2GiB`.
-pub fn size_bytes(text: &str) -> Option<u64> {
+pub(crate) fn size_bytes(text: &str) -> Option<u64> {
     let text = text.to_lowercase();
     let digits = text.trim_end_matches(char::is_alphabetic);
     let shift = match &text[digits.len()..] {

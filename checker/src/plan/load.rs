@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::derive::bounds::check_range;
 
 #[derive(Clone, Debug, Default)]
-pub struct Load {
+pub(crate) struct Load {
     pub kind: LoadKind,
     /// The operations of the clients.
     pub workload: &'static Workload,
@@ -33,7 +33,7 @@ pub struct Load {
 }
 
 #[derive(Clone, Debug)]
-pub enum LoadKind {
+pub(crate) enum LoadKind {
     /// Operations come in bursts, and the load lasts until it has its coverage. Without phases, it is steady.
     Phased(Phases),
     Maelstrom(AsMaelstrom),
@@ -41,7 +41,7 @@ pub enum LoadKind {
 
 /// A load that lasts exactly its time limit, whatever its faults and operations have covered by then.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct AsMaelstrom {
+pub(crate) struct AsMaelstrom {
     /// Operations per second, with random pauses; 0 means none. It replaces [`Load::rate`].
     pub rate: f64,
 }
@@ -53,12 +53,12 @@ impl Default for LoadKind {
 }
 
 impl Load {
-    pub fn time_limit(&self) -> Duration {
+    pub(crate) fn time_limit(&self) -> Duration {
         Duration::from_millis(self.time_limit_ms)
     }
 
     /// Empty if the load is steady.
-    pub fn phases(&self) -> Phases {
+    pub(crate) fn phases(&self) -> Phases {
         match &self.kind {
             LoadKind::Phased(phases) => phases.clone(),
             LoadKind::Maelstrom(_) => Phases::default(),
@@ -74,12 +74,12 @@ impl Load {
     }
 
     /// Whether probes ask where the clients have not.
-    pub fn has_probes(&self) -> bool {
+    pub(crate) fn has_probes(&self) -> bool {
         !self.is_maelstrom_test()
     }
 
     /// Whether the run follows the rules of `maelstrom test`.
-    pub fn is_maelstrom_test(&self) -> bool {
+    pub(crate) fn is_maelstrom_test(&self) -> bool {
         matches!(self.kind, LoadKind::Maelstrom(_))
     }
 

@@ -56,7 +56,7 @@ pub(crate) use policy::parts::*;
 pub(crate) use policy::{
     Accepted, ClientKind, Coverage, DigestSource, FinalOperations, Policy, Probes, VIOLATION_RULE,
 };
-pub use properties::DEFAULT_STORE;
+pub(crate) use properties::DEFAULT_STORE;
 pub(crate) use purpose::{Determinism, OriginalRun, Purpose, Time};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
 pub(crate) use target::{Deployment, Target};

@@ -20,7 +20,7 @@ use crate::checking;
 use crate::plan::Plan;
 
 /// The default directory for results.
-pub const DEFAULT_STORE: &str = "store";
+pub(crate) const DEFAULT_STORE: &str = "store";
 
 /// The most kinds of faults that the name of a run lists.
 const NAMED_KINDS_MAX: usize = 3;
@@ -150,13 +150,13 @@ impl Plan {
     }
 
     /// Whether the nodes need disks that the checker simulates.
-    pub fn has_disks(&self) -> bool {
+    pub(crate) fn has_disks(&self) -> bool {
         self.target.disk().is_some()
             || self.faults.kinds.iter().any(|kind| kind.needs == Needs::Disks)
     }
 
     /// The functions of the load that the system supports.
-    pub fn functions(&self) -> Vec<&'static str> {
+    pub(crate) fn functions(&self) -> Vec<&'static str> {
         let supported = self.target.profile().operations;
         let mut names = self.load.workload.of_load();
         names.retain(|name| !self.load.workload.is_basic || supported.contains(name));
@@ -164,7 +164,7 @@ impl Plan {
     }
 
     /// The functions of the load, and also the rare ones that a fault may pass without.
-    pub fn all_functions(&self) -> Vec<&'static str> {
+    pub(crate) fn all_functions(&self) -> Vec<&'static str> {
         let mut names = self.functions();
         if self.has_deletes() {
             names.push("delete");
@@ -181,7 +181,7 @@ impl Plan {
     }
 
     /// Returns the options for checking the history.
-    pub fn checking(&self) -> checking::Settings {
+    pub(crate) fn checking(&self) -> checking::Settings {
         let model = self.promised_model().map(checking::Model::Weak);
         let mut settings =
             checking::Settings { model, ..checking::Settings::of_own(self.load.consistency) };
@@ -206,7 +206,7 @@ impl Plan {
     }
 
     /// The name of the directory for runs of this test.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         if self.load.is_maelstrom_test() {
             return self.load.workload.name.to_string();
         }
@@ -224,7 +224,7 @@ impl Plan {
     }
 
     /// Returns the command that replays the run whose results are in `dir`.
-    pub fn replay_command(&self, dir: &Path, store: &Path) -> String {
+    pub(crate) fn replay_command(&self, dir: &Path, store: &Path) -> String {
         let path = |path: &Path| crate::terminal::typed(&path.to_string_lossy());
         let mut command = format!("checker run --replay {}", path(dir));
         if store != Path::new(DEFAULT_STORE) {
@@ -256,7 +256,7 @@ impl Plan {
     }
 
     /// Returns the generator of the operations of `client`.
-    pub fn generator(&self, client: usize) -> Generator {
+    pub(crate) fn generator(&self, client: usize) -> Generator {
         let mut generator =
             Generator::of(self.load.workload, self.seed, client, self.load.keys, is_pinned(client));
         if self.has_deletes() {

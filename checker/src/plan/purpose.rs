@@ -12,7 +12,7 @@ const DATE_S: u64 = 1_799_971_200;
 
 /// An exact replay has the purpose of its original, because it takes the very same steps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Purpose {
+pub(crate) enum Purpose {
     /// Its faults follow from its test and its seed.
     #[default]
     New,
@@ -27,7 +27,7 @@ pub enum Purpose {
 }
 
 #[derive(Clone, Debug, Default)]
-pub enum Time {
+pub(crate) enum Time {
     #[default]
     Real,
     /// All programs run below the scheduler, so that the run repeats exactly.
@@ -36,7 +36,7 @@ pub enum Time {
 
 /// The settings of the scheduler.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Determinism {
+pub(crate) struct Determinism {
     /// Selects one of the orders of threads for the seed. A new run has 0.
     pub order: u64,
     /// The time of day at the start, in seconds since 1970.
@@ -50,7 +50,7 @@ pub struct Determinism {
 
 /// What a replay takes from its original run, beside the plan. It is empty in a new run, and is never stored.
 #[derive(Clone, Debug, Default)]
-pub struct OriginalRun {
+pub(crate) struct OriginalRun {
     /// Its directory, if the replay must repeat it exactly.
     pub repeats: Option<PathBuf>,
     /// Of a deterministic run: the names of its variables, and the paths of its programs and scripts.
@@ -67,17 +67,17 @@ pub struct OriginalRun {
 
 impl Purpose {
     /// Whether only the checker needs its result, so that it need not cover anything.
-    pub fn is_auxiliary(self) -> bool {
+    pub(crate) fn is_auxiliary(self) -> bool {
         matches!(self, Purpose::Try | Purpose::Survey)
     }
 }
 
 impl Time {
-    pub fn is_virtual(&self) -> bool {
+    pub(crate) fn is_virtual(&self) -> bool {
         self.determinism().is_some()
     }
 
-    pub fn determinism(&self) -> Option<&Determinism> {
+    pub(crate) fn determinism(&self) -> Option<&Determinism> {
         match self {
             Time::Real => None,
             Time::Virtual(settings) => Some(settings),
@@ -85,7 +85,7 @@ impl Time {
     }
 
     /// The variables that a run with `--clean-env` stores.
-    pub fn stored_environment(&self) -> Option<&BTreeMap<String, String>> {
+    pub(crate) fn stored_environment(&self) -> Option<&BTreeMap<String, String>> {
         self.determinism()?.environment.as_ref()
     }
 }
@@ -98,7 +98,7 @@ impl From<Option<Determinism>> for Time {
 
 impl Determinism {
     /// The settings without any option.
-    pub fn usual() -> Determinism {
+    pub(crate) fn usual() -> Determinism {
         Determinism { date_s: DATE_S, ..Determinism::default() }
     }
 }

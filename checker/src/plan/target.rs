@@ -16,7 +16,7 @@ use quorate_systems::quorate::LocalCluster;
 use quorate_systems::running::{FaultFile, RunningCluster, RunningSubject};
 
 #[derive(Clone, Debug, Default)]
-pub struct Target {
+pub(crate) struct Target {
     pub deployment: Deployment,
     /// Number of nodes.
     pub nodes: u16,
@@ -26,7 +26,7 @@ pub struct Target {
 
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a plan has one, and is seldom copied")]
-pub enum Deployment {
+pub(crate) enum Deployment {
     /// The checker starts nodes of Quorate.
     Quorate {
         /// The node program; by default `quorate-node` beside this program, or on PATH.
@@ -55,7 +55,7 @@ impl Default for Deployment {
 
 impl Deployment {
     /// The nodes of a description, or else those of Quorate.
-    pub fn local(
+    pub(crate) fn local(
         description: Option<Source>,
         node_bin: Option<PathBuf>,
         disk: Option<Rules>,
@@ -69,7 +69,7 @@ impl Deployment {
 
 impl Target {
     /// Nodes that the checker starts. `description`: `None` for Quorate.
-    pub fn local(
+    pub(crate) fn local(
         description: Option<Source>,
         node_bin: Option<PathBuf>,
         disk: Option<Rules>,
@@ -80,7 +80,7 @@ impl Target {
     }
 
     /// `None` for Quorate.
-    pub fn description(&self) -> Option<&Source> {
+    pub(crate) fn description(&self) -> Option<&Source> {
         match &self.deployment {
             Deployment::Quorate { .. } => None,
             Deployment::Described { source, .. } => Some(source),
@@ -89,23 +89,23 @@ impl Target {
     }
 
     /// The nodes, if the user runs them.
-    pub fn running(&self) -> Option<&RunningCluster> {
+    pub(crate) fn running(&self) -> Option<&RunningCluster> {
         match &self.deployment {
             Deployment::Running { cluster, .. } => Some(cluster),
             _ => None,
         }
     }
 
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.running().is_some()
     }
 
     /// The commands with which the user causes faults, if there is such a file.
-    pub fn fault_file(&self) -> Option<&FaultFile> {
+    pub(crate) fn fault_file(&self) -> Option<&FaultFile> {
         Some(&self.running()?.faults)
     }
 
-    pub fn node_bin(&self) -> Option<&Path> {
+    pub(crate) fn node_bin(&self) -> Option<&Path> {
         match &self.deployment {
             Deployment::Quorate { node_bin, .. } => node_bin.as_deref(),
             _ => None,
@@ -113,7 +113,7 @@ impl Target {
     }
 
     /// The rules of the disks, if these are simulated whatever the faults are.
-    pub fn disk(&self) -> Option<Rules> {
+    pub(crate) fn disk(&self) -> Option<Rules> {
         match self.deployment {
             Deployment::Quorate { disk, .. } | Deployment::Described { disk, .. } => disk,
             Deployment::Running { .. } => None,
@@ -121,26 +121,26 @@ impl Target {
     }
 
     /// Whether it is a single program that takes one request after another.
-    pub fn is_embedded(&self) -> bool {
+    pub(crate) fn is_embedded(&self) -> bool {
         self.nodes == 1 && self.description().is_some_and(Source::is_embedded)
     }
 
-    pub fn has_roles(&self) -> bool {
+    pub(crate) fn has_roles(&self) -> bool {
         !self.roles().is_empty()
     }
 
-    pub fn is_without_sandbox(&self) -> bool {
+    pub(crate) fn is_without_sandbox(&self) -> bool {
         matches!(self.deployment, Deployment::Described { without_sandbox: true, .. })
     }
 
-    pub fn roles(&self) -> Roles {
+    pub(crate) fn roles(&self) -> Roles {
         match &self.deployment {
             Deployment::Described { source, .. } => source.roles(self.nodes),
             _ => Roles::default(),
         }
     }
 
-    pub fn subject(&self, workload: &'static Workload) -> Box<dyn Subject> {
+    pub(crate) fn subject(&self, workload: &'static Workload) -> Box<dyn Subject> {
         match self.deployment.clone() {
             Deployment::Quorate { node_bin, limits, .. } => {
                 let mut cluster = LocalCluster::under_test(node_bin, self.partitions);
@@ -165,7 +165,7 @@ impl Target {
     }
 
     /// The properties of the system with this number of nodes.
-    pub fn profile(&self) -> Profile {
+    pub(crate) fn profile(&self) -> Profile {
         // No profile depends on the workload.
         let profile = self.subject(Default::default()).profile();
         // A single node has no leader to replace.
@@ -174,23 +174,23 @@ impl Target {
     }
 
     /// The level that the system promises in a workload, if it is not the strictest.
-    pub fn promised_level(&self, workload: &Workload) -> Option<Level> {
+    pub(crate) fn promised_level(&self, workload: &Workload) -> Option<Level> {
         let promise = self.profile().promises.remove(workload.name);
         Level::all().find(|level| Some(level.name()) == promise)
     }
 
     /// The ids of all nodes, ascending.
-    pub fn ids(&self) -> Vec<NodeId> {
+    pub(crate) fn ids(&self) -> Vec<NodeId> {
         self.running().map_or_else(|| self.profile().ids(self.nodes), RunningCluster::ids)
     }
 
     /// The settings of the nodes, if these were written for Maelstrom.
-    pub fn maelstrom(&self) -> Option<maelstrom::Options> {
+    pub(crate) fn maelstrom(&self) -> Option<maelstrom::Options> {
         self.description()?.maelstrom()
     }
 
     /// Whether power losses silence hosts. The connections to an embedded store only stand for pipes.
-    pub fn has_silent_hosts(&self) -> bool {
+    pub(crate) fn has_silent_hosts(&self) -> bool {
         let uses_pipes = |source: &Source| {
             (source.is_embedded() && self.nodes == 1) || source.maelstrom().is_some()
         };
@@ -198,7 +198,7 @@ impl Target {
     }
 
     /// The built-in kind that a fault of a running cluster names as its alias; otherwise `kind` itself.
-    pub fn acts_as(&self, kind: Kind) -> Kind {
+    pub(crate) fn acts_as(&self, kind: Kind) -> Kind {
         let alias = self.fault_file().and_then(|file| file.alias_of(kind));
         // The strength of any other command is unknown.
         alias.filter(|alias| alias.needs_failover || alias.is_orderly_stop()).unwrap_or(kind)

@@ -46,7 +46,10 @@ pub(super) struct Contents<'a> {
 }
 
 impl Contents<'_> {
-    pub fn read<'a>(dir: &Path, checked: &'a CheckedFile<'a>) -> Result<Contents<'a>, Error> {
+    pub(super) fn read<'a>(
+        dir: &Path,
+        checked: &'a CheckedFile<'a>,
+    ) -> Result<Contents<'a>, Error> {
         let test = Plan::read(dir)?;
         let results = Results::read(dir)?;
         let started_at = humantime::parse_rfc3339(&results.begun_at)

@@ -39,7 +39,7 @@ struct Step {
 
 impl Graph {
     /// `rows`: the transactions of the violation, whose calls start with their names.
-    pub fn of(cycle: &CycleInWords, rows: &[Row], events: &Events) -> Graph {
+    pub(super) fn of(cycle: &CycleInWords, rows: &[Row], events: &Events) -> Graph {
         let count = cycle.edges.len();
         let steps = cycle.edges.iter().enumerate().map(|(index, edge)| {
             let row = &rows[edge.from];

@@ -59,7 +59,13 @@ struct Drawn {
 
 impl Histories {
     /// Adds a history. `summary`: its verdict in one line. `command`: checks it again.
-    pub fn add(&mut self, name: &str, checked: &CheckedFile<'_>, summary: String, command: String) {
+    pub(crate) fn add(
+        &mut self,
+        name: &str,
+        checked: &CheckedFile<'_>,
+        summary: String,
+        command: String,
+    ) {
         let verdict = checked.verdict;
         let mut reasons = reasons(checked);
         let sentence = reasons.remove(0);
@@ -68,13 +74,13 @@ impl Histories {
     }
 
     /// Adds a file that is not a history.
-    pub fn add_unreadable(&mut self, name: &str, why: String) {
+    pub(crate) fn add_unreadable(&mut self, name: &str, why: String) {
         let verdict = Verdict::Unreadable;
         self.0.push(Entry { name: name.into(), verdict, sentence: why, details: None });
     }
 
     /// Returns the page as HTML, the worst verdict first.
-    pub fn page(mut self) -> String {
+    pub(crate) fn page(mut self) -> String {
         self.0.sort_by_key(|entry| std::cmp::Reverse(entry.verdict));
         let groups = self.0.chunk_by(|one, other| one.verdict == other.verdict);
         let counts = groups.map(|group| format!("{} {}", group.len(), group[0].verdict.name()));

@@ -116,7 +116,7 @@ pub(super) fn read(dir: &Path) -> Result<Vec<LeaderRecord>, Error> {
 impl Leaders {
     /// Converts `records`, which are sorted by time, to intervals. Leaves out everything after
     /// `end_ns`, because nodes are observed slightly longer than the run.
-    pub fn of(
+    pub(super) fn of(
         records: &[LeaderRecord],
         interval: Duration,
         stops: &[Stop],
@@ -164,7 +164,7 @@ impl Leaders {
 
     /// How often two nodes claimed to lead the same group at the same time, and the longest such
     /// time in microseconds.
-    pub fn overlapping_claims(&self) -> (usize, u64) {
+    pub(crate) fn overlapping_claims(&self) -> (usize, u64) {
         let (mut count, mut longest) = (0, 0);
         for (index, row) in self.rows.iter().enumerate() {
             let rivals = self.rows[index + 1..].iter().filter(|other| other.group == row.group);

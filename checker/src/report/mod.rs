@@ -52,7 +52,7 @@ use timeline::Timeline;
 
 /// Writes the report of the run in `dir` again and prints its path. Returns `Valid` whatever the
 /// verdict on the run is.
-pub fn print(dir: &Path) -> Result<Verdict, Error> {
+pub(crate) fn print(dir: &Path) -> Result<Verdict, Error> {
     let file = rebuild(dir)?;
     let printed = stdio::print(format_args!("{}\n", file.display()));
     printed.map_err(|error| Error::io(Path::new("standard output"), error))?;
@@ -60,7 +60,7 @@ pub fn print(dir: &Path) -> Result<Verdict, Error> {
 }
 
 /// Checks the history of a run again and writes the report. Returns its path.
-pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
+pub(crate) fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
     rebuild_into(dir, dir, Payloads::Shown)
 }
 

@@ -92,14 +92,14 @@ impl Recorded<'_> {
 
     /// The name of the object with a colon, because the calls of objects do not contain it. Empty for
     /// other operations.
-    pub fn prefix(&self, history: &History) -> String {
+    pub(super) fn prefix(&self, history: &History) -> String {
         let Source::Object(key, _) = self.source else { return String::new() };
         let name = history.objects[key as usize].key.as_deref();
         name.map_or(String::new(), |name| format!("{}: ", Shown(Some(name))))
     }
 
     /// The operation in words.
-    pub fn row(&self, history: &History) -> Row {
+    pub(super) fn row(&self, history: &History) -> Row {
         let Recorded { invoke, complete, has_failed, source } = *self;
         let (process, call, result) = match source {
             Source::Register(key, one) => {

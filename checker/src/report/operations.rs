@@ -48,7 +48,13 @@ pub(super) struct Span {
 impl Span {
     /// Creates an operation without a file, for tests.
     #[cfg(test)]
-    pub fn made(process: u64, function: u8, outcome: Outcome, started: u64, ended: u64) -> Span {
+    pub(super) fn made(
+        process: u64,
+        function: u8,
+        outcome: Outcome,
+        started: u64,
+        ended: u64,
+    ) -> Span {
         let (line, invoked_at, completed_at) = (1, 0, None);
         Span {
             process,
@@ -177,12 +183,12 @@ pub(super) struct OperationTexts {
 
 impl OperationTexts {
     /// Opens the history `file`.
-    pub fn of(file: &Path) -> io::Result<OperationTexts> {
+    pub(super) fn of(file: &Path) -> io::Result<OperationTexts> {
         Ok(OperationTexts { file: BufReader::new(File::open(file)?) })
     }
 
     /// Returns the operation and its result, such as `cas k3 a b` and `mismatch, found c`.
-    pub fn read(&mut self, span: &Span) -> io::Result<(String, String)> {
+    pub(super) fn read(&mut self, span: &Span) -> io::Result<(String, String)> {
         let invoked = self.line(span.invoked_at)?;
         let name = invoked["f"].as_str().unwrap_or_default();
         let key = word(&invoked["value"][0]);
@@ -212,7 +218,7 @@ impl OperationTexts {
     }
 
     /// Returns the invocation, and the completion or null.
-    pub fn events(&mut self, span: &Span) -> io::Result<(Json, Json)> {
+    pub(super) fn events(&mut self, span: &Span) -> io::Result<(Json, Json)> {
         let completed = span.completed_at.map(|at| self.line(at)).transpose()?;
         Ok((self.line(span.invoked_at)?, completed.unwrap_or_default()))
     }

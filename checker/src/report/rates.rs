@@ -37,7 +37,7 @@ pub(super) struct Rates {
 
 impl Rates {
     /// Computes the rates of a run of length `end_ns`.
-    pub fn of(spans: &[Span], functions: usize, end_ns: u64) -> Rates {
+    pub(super) fn of(spans: &[Span], functions: usize, end_ns: u64) -> Rates {
         let end_ms = end_ns / 1_000_000 + 1;
         let fits = |width_ms: &u64| {
             let intervals = end_ms.div_ceil(*width_ms);

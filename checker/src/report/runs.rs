@@ -51,7 +51,7 @@ struct Group<'a> {
 }
 
 /// Returns the page as HTML. Leaves out runs that cannot be read. `has_summary`: whether it can link to that.
-pub fn list_runs(store: &Path, has_summary: bool) -> String {
+pub(crate) fn list_runs(store: &Path, has_summary: bool) -> String {
     let mut found = Found::default();
     let error = found.add(store).err().map(|error| error.to_string());
     let has_campaigns = !found.journals.is_empty();

@@ -26,7 +26,7 @@ pub(super) struct Selection {
 
 impl Selection {
     /// Returns the position in `shown` of the operation at `index`. `None` if it is not selected.
-    pub fn place(&self, index: usize) -> Option<usize> {
+    pub(super) fn place(&self, index: usize) -> Option<usize> {
         self.shown.binary_search(&index).ok()
     }
 }

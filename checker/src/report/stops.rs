@@ -15,7 +15,7 @@ pub(super) struct Stop {
 }
 
 impl Stop {
-    pub fn word(&self) -> &'static str {
+    pub(super) fn word(&self) -> &'static str {
         if self.is_pause { "paused" } else { "down" }
     }
 }

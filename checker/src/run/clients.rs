@@ -43,7 +43,10 @@ pub(super) struct Clients<'a> {
 pub(super) type ClientThread<'scope> = ScopedJoinHandle<'scope, io::Result<()>>;
 
 impl<'a> Clients<'a> {
-    pub fn connect(context: &RunContext<'_>, plan: &'a ClientsPlan) -> io::Result<Clients<'a>> {
+    pub(super) fn connect(
+        context: &RunContext<'_>,
+        plan: &'a ClientsPlan,
+    ) -> io::Result<Clients<'a>> {
         let RunContext { load, policy, nodes, .. } = context;
         if !policy.has_client() {
             return Ok(Clients {
@@ -89,7 +92,7 @@ impl<'a> Clients<'a> {
         Ok(Clients { plan, start_slowly, regular, background })
     }
 
-    pub fn spawn<'scope>(
+    pub(super) fn spawn<'scope>(
         self,
         scope: &'scope Scope<'scope, '_>,
         context: &'scope RunContext<'_>,
@@ -126,7 +129,7 @@ impl<'a> Clients<'a> {
             };
             let probes = dispatcher.take();
             let chase = if number == 0 { plan.patient.chase } else { None };
-            let run = move || load::run_client_with(work, client, probes, chase, shared);
+            let run = move || load::run_client(work, client, probes, chase, shared);
             threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
         }
 

@@ -46,12 +46,12 @@ pub(crate) struct RunOptions {
 
 impl RunOptions {
     /// For a run that may take the place of the requested one.
-    pub fn for_further_run(&self) -> RunOptions {
+    pub(crate) fn for_further_run(&self) -> RunOptions {
         RunOptions { is_latest: false, stop_at: None, trace: None, ..self.clone() }
     }
 
     /// Also starts to watch for interrupts.
-    pub fn new(store: &Path) -> Result<RunOptions, Error> {
+    pub(crate) fn new(store: &Path) -> Result<RunOptions, Error> {
         Ok(RunOptions {
             store: store.to_path_buf(),
             interrupts: Interrupts::watch().map_err(Error::io("signals"))?,
@@ -71,17 +71,17 @@ impl RunOptions {
         })
     }
 
-    pub fn is_cut_short(&self) -> bool {
+    pub(crate) fn is_cut_short(&self) -> bool {
         self.interrupts.received() || self.is_late()
     }
 
     /// Whether the run was cut short, and counts only if it has evidence.
-    pub fn abandons(&self, plan: &Plan) -> bool {
+    pub(crate) fn abandons(&self, plan: &Plan) -> bool {
         (plan.time.is_virtual() && self.is_late())
             || (plan.is_new_search_seed() && self.interrupts.received())
     }
 
-    pub fn is_late(&self) -> bool {
+    pub(crate) fn is_late(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct PerformedRun {
 }
 
 impl PerformedRun {
-    pub fn of_record(record: RunRecord) -> PerformedRun {
+    pub(crate) fn of_record(record: RunRecord) -> PerformedRun {
         PerformedRun {
             record,
             calls: None,
@@ -34,7 +34,7 @@ impl PerformedRun {
     }
 
     /// Freezes the nodes for a debugger, if they still run.
-    pub fn freeze(&mut self) {
+    pub(crate) fn freeze(&mut self) {
         if let Some(cluster) = &self.cluster
             && !cluster.nodes.is_frozen()
         {
@@ -44,7 +44,7 @@ impl PerformedRun {
     }
 
     /// Ends the nodes, or returns them if they are frozen.
-    pub fn end_unless_frozen(&mut self) -> Option<Frozen> {
+    pub(crate) fn end_unless_frozen(&mut self) -> Option<Frozen> {
         match self.cluster.take() {
             Some(cluster) if cluster.nodes.is_frozen() => Some(Frozen::Local(Box::new(cluster))),
             _ => self.frozen.take(),

@@ -7,7 +7,7 @@ use std::path::Path;
 use rustix::fs::{SeekFrom, seek};
 
 /// Copies files, links and directories.
-pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
+pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<()> {
     let kind = from.symlink_metadata()?.file_type();
     if kind.is_symlink() {
         std::os::unix::fs::symlink(from.read_link()?, to)?;

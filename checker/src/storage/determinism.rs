@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 use super::{RESULTS, read};
 
 /// The file with two bytes of the hash after each call.
-pub const CHECKPOINTS: &str = "calls.bin";
+pub(crate) const CHECKPOINTS: &str = "calls.bin";
 
 /// The default file for the calls of a replay, as text.
-pub const TRACE: &str = "calls.txt";
+pub(crate) const TRACE: &str = "calls.txt";
 
 /// The record of a deterministic run: the field `deterministic` of `results.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Calls {
+pub(crate) struct Calls {
     /// Number of recorded system calls.
     pub calls: u64,
     /// Their hash, in hexadecimal digits.
@@ -48,7 +48,7 @@ pub struct Calls {
 
 impl Calls {
     /// `None` if the run in `dir` has no such record.
-    pub fn read(dir: &Path) -> Option<Calls> {
+    pub(crate) fn read(dir: &Path) -> Option<Calls> {
         let mut results: serde_json::Value = read(&dir.join(RESULTS)).ok()?;
         serde_json::from_value(results.get_mut("deterministic")?.take()).ok()
     }

@@ -17,7 +17,7 @@ pub(crate) struct Found {
 
 impl Found {
     /// Searches at any depth. Does not follow `latest`, which would list a run twice.
-    pub fn add(&mut self, dir: &Path) -> Result<(), Error> {
+    pub(crate) fn add(&mut self, dir: &Path) -> Result<(), Error> {
         let failed = |error| Error::io(dir, error);
         if dir.join(TEST).exists() {
             self.runs.push(dir.to_path_buf());

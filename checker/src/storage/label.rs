@@ -21,7 +21,7 @@ pub(crate) struct Label {
 }
 
 impl Label {
-    pub fn of(test: &Plan) -> Label {
+    pub(crate) fn of(test: &Plan) -> Label {
         let pair =
             |(name, value): (&String, &String)| one_line(&format!("{name}={}", quoted(value)));
         let source = test.target.description();

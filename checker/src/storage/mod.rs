@@ -52,7 +52,7 @@ pub(crate) use results::{
     UsedWaiver,
 };
 
-pub use crate::error::FileError as Error;
+pub(crate) use crate::error::FileError as Error;
 
 // Names of files in the directory of a run.
 pub(crate) const TEST: &str = "test.json";
@@ -71,11 +71,11 @@ pub(crate) const ISSUE: &str = "ISSUE.md";
 
 /// The directory of one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct RunDir(PathBuf);
+pub(crate) struct RunDir(PathBuf);
 
 impl RunDir {
     /// Creates a directory in `store` for a run with this name. Errors contain the path.
-    pub fn create(store: &Path, name: &str) -> io::Result<RunDir> {
+    pub(crate) fn create(store: &Path, name: &str) -> io::Result<RunDir> {
         const RETRIES_MAX: u32 = 10_000;
         let mut retries = 0..RETRIES_MAX;
         let mut time = SystemTime::now();
@@ -101,7 +101,7 @@ impl RunDir {
 
     /// Makes `latest` of its store point to this run. The change is atomic, so that `latest` always
     /// exists, even if other runs change it.
-    pub fn make_latest(&self, store: &Path) -> io::Result<()> {
+    pub(crate) fn make_latest(&self, store: &Path) -> io::Result<()> {
         let latest = store.join("latest");
         let new = store.join(format!(".latest-{}-{:x}", std::process::id(), fastrand::u64(..)));
         let relative = self.0.strip_prefix(store).expect("the directory was created in this store");
@@ -110,7 +110,7 @@ impl RunDir {
     }
 
     /// Deletes the directory with its contents.
-    pub fn remove(self) -> io::Result<()> {
+    pub(crate) fn remove(self) -> io::Result<()> {
         fs::remove_dir_all(&self.0).map_err(located(&self.0))?;
         // Fails if the directory contains other runs, which is fine.
         let _ = self.0.parent().map(fs::remove_dir);
@@ -134,7 +134,7 @@ impl RunDir {
     }
 
     /// The path of the directory.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.0
     }
 
@@ -144,17 +144,17 @@ impl RunDir {
     }
 
     /// The directory for the files of the nodes.
-    pub fn nodes(&self) -> PathBuf {
+    pub(crate) fn nodes(&self) -> PathBuf {
         self.0.join("nodes")
     }
 
     /// The path of the history.
-    pub fn history(&self) -> PathBuf {
+    pub(crate) fn history(&self) -> PathBuf {
         self.0.join(HISTORY)
     }
 
     /// The path of the record of leaders.
-    pub fn leaders(&self) -> PathBuf {
+    pub(crate) fn leaders(&self) -> PathBuf {
         self.0.join(LEADERS)
     }
 
@@ -166,7 +166,7 @@ impl RunDir {
     }
 
     /// Writes the results of the run.
-    pub fn write_results(&self, results: &impl Serialize) -> io::Result<()> {
+    pub(crate) fn write_results(&self, results: &impl Serialize) -> io::Result<()> {
         self.write(RESULTS, results)
     }
 
@@ -189,13 +189,13 @@ impl RunDir {
 
 impl Plan {
     /// Reads the plan of the run in `dir`.
-    pub fn read(dir: &Path) -> Result<Plan, Error> {
+    pub(crate) fn read(dir: &Path) -> Result<Plan, Error> {
         let file = dir.join(TEST);
         Plan::from_json(read(&file)?).map_err(|why| Error::malformed(&file, why))
     }
 
     /// As [`Plan::read`], for code that computes with the description, the nodes or the clients.
-    pub fn read_checked(dir: &Path) -> Result<Plan, Error> {
+    pub(crate) fn read_checked(dir: &Path) -> Result<Plan, Error> {
         let plan = Plan::read(dir)?;
         let described = plan.target.description().map_or(Ok(()), |system| system.check_text());
         let checked = described.and_then(|()| plan::check_counts(&plan));

@@ -16,11 +16,11 @@ use crate::verdict::disks::Disks;
 use crate::verdict::observation::{LineResult, Observation};
 use crate::verdict::record::{AssertionRecord, CommandRecord, FinalRestart, LoadRecord};
 
-pub const RESULTS: &str = "results.json";
+pub(crate) const RESULTS: &str = "results.json";
 
 /// Results of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Results {
+pub(crate) struct Results {
     /// The verdict.
     pub verdict: Verdict,
     /// The exit code of the verdict.
@@ -113,7 +113,7 @@ pub(crate) struct ServiceOutage {
 }
 
 impl ServiceOutage {
-    pub fn of(outage: &ListedOutage, load: &LoadRecord) -> ServiceOutage {
+    pub(crate) fn of(outage: &ListedOutage, load: &LoadRecord) -> ServiceOutage {
         ServiceOutage {
             function: outage.function,
             keys: outage.keys.as_ref().map(|keys| keys.iter().copied().map(key_name).collect()),
@@ -126,7 +126,7 @@ impl ServiceOutage {
 }
 
 impl Expectation {
-    pub fn of(observation: &Observation) -> Expectation {
+    pub(crate) fn of(observation: &Observation) -> Expectation {
         let &Observation { line, outcome, from_ns, to_ns, first_write_ns, first_read_ns, .. } =
             observation;
         let expected = observation.condition.subject();
@@ -165,7 +165,7 @@ pub(crate) struct Cause {
 
 /// A rule that applies to a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct StoredFinding {
+pub(crate) struct StoredFinding {
     pub rule: String,
     pub verdict: Option<Verdict>,
     pub time_ns: u64,
@@ -193,7 +193,7 @@ pub(crate) struct RuleWithRemedy {
 
 impl RuleWithRemedy {
     /// Keeps the order, and leaves out repetitions.
-    pub fn distinct(all: impl Iterator<Item = RuleWithRemedy>) -> Vec<RuleWithRemedy> {
+    pub(crate) fn distinct(all: impl Iterator<Item = RuleWithRemedy>) -> Vec<RuleWithRemedy> {
         let mut distinct = Vec::new();
         for one in all {
             if !distinct.contains(&one) {
@@ -216,7 +216,7 @@ impl Display for RuleWithRemedy {
 
 /// A time in which operations failed or had to wait.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Outage {
+pub(crate) struct Outage {
     /// The node that did not answer; `None` if no node accepted a write.
     pub node: Option<u16>,
     pub from_ns: u64,
@@ -227,7 +227,7 @@ pub struct Outage {
 
 /// A waiver, and the findings of one rule and node to which it was applied.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct UsedWaiver {
+pub(crate) struct UsedWaiver {
     pub waiver: String,
     pub rule: String,
     pub times_ns: Vec<u64>,
@@ -249,7 +249,7 @@ impl Results {
     }
 
     /// Reads the results of the run in `dir`.
-    pub fn read(dir: &Path) -> Result<Results, Error> {
+    pub(crate) fn read(dir: &Path) -> Result<Results, Error> {
         read(&dir.join(RESULTS))
     }
 
@@ -259,7 +259,7 @@ impl Results {
     }
 
     /// Whether the run is not valid, but only for causes that its description accepts.
-    pub fn is_accepted(&self) -> bool {
+    pub(crate) fn is_accepted(&self) -> bool {
         self.exit_code == 0 && self.verdict.is_accusation()
     }
 
@@ -276,12 +276,12 @@ impl Results {
     }
 
     /// The time of the finding that decides the verdict, if that is known.
-    pub fn failure_ns(&self) -> Option<u64> {
+    pub(crate) fn failure_ns(&self) -> Option<u64> {
         self.findings.first().map(|finding| finding.time_ns).filter(|time_ns| *time_ns > 0)
     }
 
     /// The contents of [`RESULTS`]. `functions`: those whose successes it lists.
-    pub fn json(&self, functions: &[&str]) -> Json {
+    pub(crate) fn json(&self, functions: &[&str]) -> Json {
         let listed =
             |ok: &Tally| Json::from_iter(functions.iter().map(|name| (*name, ok.of(name))));
         let mut json = serde_json::to_value(self).expect("all keys are text");
@@ -295,7 +295,7 @@ impl Results {
 
 impl Disks {
     /// Empty if the run in `dir` has no such record.
-    pub fn read(dir: &Path) -> Disks {
+    pub(crate) fn read(dir: &Path) -> Disks {
         read(&dir.join(RESULTS)).unwrap_or_default()
     }
 }

@@ -51,7 +51,7 @@ pub(crate) fn first_reason(results: &Json) -> Option<&str> {
 
 impl Cause {
     /// `stored`: the name of a cause in the results of any release.
-    pub fn has_name(&self, stored: &str) -> bool {
+    pub(crate) fn has_name(&self, stored: &str) -> bool {
         // Releases up to 0.8 put lines of source code among the words, and up to 0.7 no full stop.
         let own = self.name.trim_end_matches('.');
         let stored = stored.trim_end_matches('.');

@@ -6,7 +6,7 @@ use quorate_terminal::printable::{is_unprintable, printable};
 
 /// Escapes all unprintable characters but line breaks. JSON keeps its meaning. Each write must
 /// consist of whole characters.
-pub struct Escaping<W>(pub W);
+pub(crate) struct Escaping<W>(pub W);
 
 impl<W: Write> Write for Escaping<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -25,12 +25,12 @@ impl<W: Write> Write for Escaping<W> {
 }
 
 /// Prints an error as one line.
-pub fn print_error(error: &str) {
+pub(crate) fn print_error(error: &str) {
     quorate_terminal::stdio::print_error(format_args!("checker: {}", printable(error)));
 }
 
 /// Quotes a word for a shell, on one line and without unprintable characters.
-pub fn typed(word: &str) -> String {
+pub(crate) fn typed(word: &str) -> String {
     if !word.contains(is_unprintable) {
         return quorate_terminal::quoted(word);
     }

@@ -106,7 +106,7 @@ impl Outcome {
 
     /// Sets the accepted accusations aside. They excuse nothing else, not even missing coverage.
     /// `has_undecided_part`: whether the check of the history has reached a limit, beside its violations.
-    pub fn accepting(
+    pub(crate) fn accepting(
         &self,
         is_accepted: impl Fn(&Finding) -> bool,
         has_undecided_part: bool,
@@ -124,12 +124,12 @@ impl Outcome {
     }
 
     /// Whether it would be valid without its accepted findings. Its exit code is then 0.
-    pub fn is_accepted(&self) -> bool {
+    pub(crate) fn is_accepted(&self) -> bool {
         !self.accepted.is_empty() && self.findings.iter().all(|finding| finding.verdict().is_none())
     }
 
     /// Whether the run has seen something that counts even if it was cut short, or was only a survey.
-    pub fn has_evidence(&self) -> bool {
+    pub(crate) fn has_evidence(&self) -> bool {
         self.findings.iter().any(|finding| match &finding.waiver {
             None => {
                 finding.rule.verdict.is_accusation()
@@ -148,27 +148,27 @@ impl Outcome {
     }
 
     /// Whether the run is vacuous only because too little has happened in it.
-    pub fn lacks_only_coverage(&self) -> bool {
+    pub(crate) fn lacks_only_coverage(&self) -> bool {
         let mut standing = self.findings.iter().filter(|finding| finding.verdict().is_some());
         self.verdict == Verdict::Vacuous && standing.all(|finding| finding.rule.is_coverage)
     }
 
     /// The findings that explain the verdict, the worst first. It lacks those that a waiver allows,
     /// and those that only follow from another.
-    pub fn causes(&self) -> Vec<&Finding> {
+    pub(crate) fn causes(&self) -> Vec<&Finding> {
         consequences::causes(&self.findings)
     }
 }
 
 impl HistoryVerdict {
     /// For a run that has no history to check.
-    pub const NONE: HistoryVerdict =
+    pub(crate) const NONE: HistoryVerdict =
         HistoryVerdict { verdict: Verdict::Vacuous, violation_ns: None };
 }
 
 impl Finding {
     /// Its verdict after its waiver; `None` if that allows it.
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub(crate) fn verdict(&self) -> Option<Verdict> {
         match &self.waiver {
             Some(used) => used.waiver.verdict,
             None => Some(self.rule.verdict),
@@ -176,12 +176,12 @@ impl Finding {
     }
 
     /// Whether it accuses the system, even after its waiver.
-    pub fn is_accusation(&self) -> bool {
+    pub(crate) fn is_accusation(&self) -> bool {
         self.verdict().is_some_and(Verdict::is_accusation)
     }
 
     /// Whether a delay of a correct system can cause it.
-    pub fn depends_on_speed(&self) -> bool {
+    pub(crate) fn depends_on_speed(&self) -> bool {
         match self.fact() {
             Some(Fact::ExpectationFailed(observation)) => observation.condition.depends_on_speed(),
             _ => self.rule.verdict == Verdict::Crashed,
@@ -189,12 +189,12 @@ impl Finding {
     }
 
     /// The fact that breaks the rule, if a single one does.
-    pub fn fact(&self) -> Option<&Fact> {
+    pub(crate) fn fact(&self) -> Option<&Fact> {
         if let Evidence::Fact(fact) = &self.evidence { Some(fact) } else { None }
     }
 
     /// The node that has stopped working, if the finding is about one.
-    pub fn node(&self) -> Option<u16> {
+    pub(crate) fn node(&self) -> Option<u16> {
         match self.evidence {
             Evidence::Fact(
                 Fact::NodeExited { node, .. }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Disks {
+pub(crate) struct Disks {
     /// The classes of calls that the run has seen, with their hits.
     #[serde(skip_serializing_if = "CrashPoints::is_empty")]
     pub crash_points: CrashPoints,
@@ -22,7 +22,7 @@ pub struct Disks {
 
 /// The power loss of one node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PowerLoss {
+pub(crate) struct PowerLoss {
     pub time_ns: u64,
     pub node: u16,
     /// The call that it has interrupted.

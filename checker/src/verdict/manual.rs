@@ -56,7 +56,7 @@ pub(crate) fn entries() -> Vec<Entry> {
 
 impl Scope {
     /// The effect of an entry in a few words, for a table.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         match *self {
             Scope::Run { verdict, is_coverage: false } => verdict.name().to_string(),
             Scope::Run { is_coverage: true, .. } => String::from("coverage"),

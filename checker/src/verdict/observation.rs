@@ -53,7 +53,7 @@ pub(crate) enum LineResult {
 
 impl Observation {
     /// The measured value in words.
-    pub fn measured(&self) -> String {
+    pub(crate) fn measured(&self) -> String {
         if let Some(node) = self.returned_node {
             return format!("n{node} answered again before its fault was healed");
         }

@@ -74,16 +74,16 @@ pub(crate) struct CommandRecord {
 
 impl CommandRecord {
     /// Whether it has ended by itself at least once.
-    pub fn has_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         self.succeeded + self.failed > 0
     }
 
     /// Whether one of these commands was killed. Then no `finally_` command runs.
-    pub fn has_kill(commands: &[CommandRecord]) -> bool {
+    pub(crate) fn has_kill(commands: &[CommandRecord]) -> bool {
         commands.iter().any(|command| command.killed > 0)
     }
 
-    pub fn new(name: &str, kind: CommandKind) -> CommandRecord {
+    pub(crate) fn new(name: &str, kind: CommandKind) -> CommandRecord {
         CommandRecord {
             name: name.to_string(),
             kind,
@@ -358,12 +358,12 @@ pub(crate) enum Fact {
 }
 
 impl Fact {
-    pub fn exit(id: NodeId, status: ExitStatus, log_tail: String) -> Fact {
+    pub(crate) fn exit(id: NodeId, status: ExitStatus, log_tail: String) -> Fact {
         Fact::NodeExited { node: id.0, exit: Exit(status), log_tail }
     }
 
     /// Whether one of the user's commands has reached no result.
-    pub fn is_of_unfinished_command(&self) -> bool {
+    pub(crate) fn is_of_unfinished_command(&self) -> bool {
         matches!(self, Fact::TestCommandNotStarted { .. } | Fact::TestCommandTimedOut { .. })
     }
 }
@@ -391,7 +391,7 @@ pub(crate) struct FinalRestart {
 
 impl FinalRestart {
     /// The words between its kind and its nodes.
-    pub const WHEN: &str = " before the final reads: ";
+    pub(crate) const WHEN: &str = " before the final reads: ";
 }
 
 impl std::fmt::Display for FinalRestart {
@@ -472,13 +472,13 @@ pub(crate) struct LoadRecord {
 
 impl LoadRecord {
     /// The positions of the faults that were active at some moment of this time.
-    pub fn faults_during(&self, time_ns: &Range<u64>) -> Vec<usize> {
+    pub(crate) fn faults_during(&self, time_ns: &Range<u64>) -> Vec<usize> {
         let overlaps = |at: &usize| self.faults[*at].record.overlaps(time_ns);
         (0..self.faults.len()).filter(overlaps).collect()
     }
 
     /// The successes while any fault of this kind was active.
-    pub fn ok_during(&self, kind: Kind) -> Tally {
+    pub(crate) fn ok_during(&self, kind: Kind) -> Tally {
         let mut ok = Tally::default();
         let mut counted = &Tally::default();
         for fault in self.faults.iter().filter(|fault| fault.record.kind == kind) {
@@ -541,7 +541,12 @@ pub(crate) struct WritesDuringFault {
 
 impl InjectedFault {
     /// A fault that has just started.
-    pub fn new(fault: Fault, mut record: FaultRecord, struck: Struck, ok: Tally) -> InjectedFault {
+    pub(crate) fn new(
+        fault: Fault,
+        mut record: FaultRecord,
+        struck: Struck,
+        ok: Tally,
+    ) -> InjectedFault {
         let nodes = Vec::from_iter(struck.nodes.iter().copied().map(NodeId));
         let found_leader = struck.leader.is_some();
         record.affected_unit = fault.affected_units().join(" and ");
@@ -564,21 +569,21 @@ impl InjectedFault {
     }
 
     /// Its nodes, and its latest effect.
-    pub fn effect(&self) -> Option<(&[u16], &Effect)> {
+    pub(crate) fn effect(&self) -> Option<(&[u16], &Effect)> {
         let struck = self.record.struck.as_ref()?;
         let phase = struck.phases.last()?;
         Some((phase.nodes.as_ref().unwrap_or(&struck.nodes), &phase.effect))
     }
 
     /// Whether it had an effect, or has at least ended its nodes.
-    pub fn has_struck(&self) -> bool {
+    pub(crate) fn has_struck(&self) -> bool {
         self.record.affected > 0 || (self.fault.kind().idle == Idle::Lossless && !self.has_missed)
     }
 }
 
 impl RunRecord {
     /// The record of a run whose load did not start.
-    pub fn of_failed_start(error: &Error, is_of_node: bool) -> RunRecord {
+    pub(crate) fn of_failed_start(error: &Error, is_of_node: bool) -> RunRecord {
         let fatal_message = match error {
             Error::Cluster(error) => error.fatal_message(),
             error => error_in_tail(&error.to_string(), false),
@@ -592,25 +597,25 @@ impl RunRecord {
         record
     }
 
-    pub fn add_at_end(&mut self, fact: Fact) {
+    pub(crate) fn add_at_end(&mut self, fact: Fact) {
         self.events.push(Event { time_ns: self.ended_ns, fact });
     }
 
-    pub fn facts(&self) -> impl Iterator<Item = &Fact> {
+    pub(crate) fn facts(&self) -> impl Iterator<Item = &Fact> {
         self.events.iter().map(|event| &event.fact)
     }
 
-    pub fn has(&self, fact: &Fact) -> bool {
+    pub(crate) fn has(&self, fact: &Fact) -> bool {
         self.time_of(fact).is_some()
     }
 
     /// The time at which a fact was first recorded.
-    pub fn time_of(&self, fact: &Fact) -> Option<u64> {
+    pub(crate) fn time_of(&self, fact: &Fact) -> Option<u64> {
         self.events.iter().find(|event| event.fact == *fact).map(|event| event.time_ns)
     }
 
     /// The time at which a check of the user first failed.
-    pub fn own_failure_ns(&self) -> Option<u64> {
+    pub(crate) fn own_failure_ns(&self) -> Option<u64> {
         let failures = self.events.iter().filter(|event| {
             matches!(
                 event.fact,
@@ -623,7 +628,7 @@ impl RunRecord {
     }
 
     /// The number of [`Fact::SupervisedExit`]s of each node that has any.
-    pub fn supervised_exits(&self) -> BTreeMap<u16, u64> {
+    pub(crate) fn supervised_exits(&self) -> BTreeMap<u16, u64> {
         let mut counts = BTreeMap::new();
         for fact in self.facts() {
             if let Fact::SupervisedExit { node, .. } = fact {
@@ -633,11 +638,11 @@ impl RunRecord {
         counts
     }
 
-    pub fn totals(&self) -> Totals {
+    pub(crate) fn totals(&self) -> Totals {
         Totals { ok: self.ok.clone(), ..self.totals.clone() }
     }
 
-    pub fn fault_records(&self) -> Vec<FaultRecord> {
+    pub(crate) fn fault_records(&self) -> Vec<FaultRecord> {
         let with_successes = |injected: &InjectedFault| {
             let mut record = injected.record.clone();
             record.ok = injected.ok_during.clone();
@@ -647,7 +652,7 @@ impl RunRecord {
     }
 
     /// The share of operations that succeeded.
-    pub fn ok_fraction(&self) -> f64 {
+    pub(crate) fn ok_fraction(&self) -> f64 {
         if self.totals.invoked == 0 {
             1.0
         } else {
@@ -656,7 +661,7 @@ impl RunRecord {
     }
 
     /// Whether mistakes of the client caused most of the indeterminate operations.
-    pub fn has_client_lost_most(&self) -> bool {
+    pub(crate) fn has_client_lost_most(&self) -> bool {
         const LOST_MIN: u64 = 5;
         self.lost_by_clients >= LOST_MIN && 2 * self.lost_by_clients > self.totals.indeterminate
     }

@@ -11,7 +11,7 @@ use quorate_client::wire::{
 use crate::harness::{Cluster, eventually};
 
 /// A client of one node, which can send any datagram, any number of times.
-pub struct Caller {
+pub(crate) struct Caller {
     pub socket: UdpSocket,
     keyring: Keyring,
     packer: Packer,
@@ -20,7 +20,7 @@ pub struct Caller {
 
 impl Caller {
     /// `to`: the node, which has not verified the address of this client yet.
-    pub fn new(cluster: &Cluster, to: NodeId) -> Caller {
+    pub(crate) fn new(cluster: &Cluster, to: NodeId) -> Caller {
         let socket = UdpSocket::bind("0.0.0.0:0").expect("a socket");
         socket.connect(cluster.config.node(to).expect("a member").address).expect("an address");
         socket.set_read_timeout(Some(Duration::from_millis(300))).expect("it is not zero");
@@ -32,7 +32,7 @@ impl Caller {
     }
 
     /// Returns the token of the node to it, so that the node accepts further requests.
-    pub fn verified(mut self) -> Caller {
+    pub(crate) fn verified(mut self) -> Caller {
         let request = self.seal(GroupId(0), RequestBody::Status);
         let token = eventually("the node sends a token", || {
             let challenge = self.exchange(&request[0])?;
@@ -43,19 +43,19 @@ impl Caller {
     }
 
     /// Returns the datagrams of a request.
-    pub fn seal(&mut self, group: GroupId, body: RequestBody<'_>) -> Vec<Vec<u8>> {
+    pub(crate) fn seal(&mut self, group: GroupId, body: RequestBody<'_>) -> Vec<Vec<u8>> {
         self.number += 1;
         let request = Request { client: 7, number: self.number, group, body };
         self.packer.request(&request);
         self.packer.seal(1).map(|run| run.contents.to_vec()).collect()
     }
 
-    pub fn send(&self, datagram: &[u8]) {
+    pub(crate) fn send(&self, datagram: &[u8]) {
         self.socket.send(datagram).expect("loopback takes it");
     }
 
     /// Sends a datagram and returns the next one that arrives, if one does in time.
-    pub fn exchange(&self, datagram: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn exchange(&self, datagram: &[u8]) -> Option<Vec<u8>> {
         let mut reply = [0; DATAGRAM_BYTES_MAX];
         self.send(datagram);
         let size_bytes = self.socket.recv(&mut reply).ok()?;
@@ -63,7 +63,11 @@ impl Caller {
     }
 
     /// Sends a request. Returns the group that the response names, and the leader if it is a redirect.
-    pub fn redirect(&mut self, group: GroupId, body: RequestBody<'_>) -> (GroupId, Option<NodeId>) {
+    pub(crate) fn redirect(
+        &mut self,
+        group: GroupId,
+        body: RequestBody<'_>,
+    ) -> (GroupId, Option<NodeId>) {
         let request = self.seal(group, body);
         let reply = eventually("the node replies", || self.exchange(&request[0]));
         let mut frames = Vec::new();

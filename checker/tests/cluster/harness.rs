@@ -19,22 +19,22 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 #[path = "../shared/mod.rs"]
-pub mod shared;
+pub(crate) mod shared;
 
 use shared::{Output, Run};
-pub use shared::{eventually, program};
+pub(crate) use shared::{eventually, program};
 
 /// The timeout for everything that takes milliseconds on an idle machine.
-pub const TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Number of clients that have links of their own.
-pub const CLIENTS: u32 = 6;
+pub(crate) const CLIENTS: u32 = 6;
 
 /// A key and its value.
 type Pair = (Vec<u8>, Vec<u8>);
 
 /// A cluster, with its files in a temporary directory.
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// The processes.
     pub nodes: Nodes,
     /// The links between nodes, and those of the clients of a load.
@@ -47,19 +47,19 @@ pub struct Cluster {
 
 impl Cluster {
     /// Starts a cluster and waits until all nodes take part. From then on, a majority suffices.
-    pub fn start(nodes: u16, groups: u32) -> Cluster {
+    pub(crate) fn start(nodes: u16, groups: u32) -> Cluster {
         Cluster::with_limits(nodes, groups, json!({}))
     }
 
     /// As [`Cluster::start`]. `limits`: as in the cluster file.
-    pub fn with_limits(nodes: u16, groups: u32, limits: Value) -> Cluster {
+    pub(crate) fn with_limits(nodes: u16, groups: u32, limits: Value) -> Cluster {
         let cluster = Cluster::prepare(nodes, groups, limits, &[]);
         cluster.start_all();
         cluster
     }
 
     /// Writes the files of a cluster without starting a node. `flags`: for every node.
-    pub fn prepare(nodes: u16, groups: u32, limits: Value, flags: &[&str]) -> Cluster {
+    pub(crate) fn prepare(nodes: u16, groups: u32, limits: Value, flags: &[&str]) -> Cluster {
         let dir = tempfile::tempdir().expect("a directory");
         let local = LocalCluster {
             node_bin: Some(program("quorate-node")),
@@ -81,7 +81,7 @@ impl Cluster {
     }
 
     /// Starts all nodes that do not run, and waits until all take part.
-    pub fn start_all(&self) {
+    pub(crate) fn start_all(&self) {
         self.nodes.start_all().unwrap_or_else(|error| panic!("{error}"));
         for id in self.nodes.ids() {
             let takes_part = || self.status(id)["groups"][0]["phase"] != "recover";
@@ -90,14 +90,14 @@ impl Cluster {
     }
 
     /// Starts nodes, and does not wait for them.
-    pub fn launch(&self, ids: &[NodeId]) {
+    pub(crate) fn launch(&self, ids: &[NodeId]) {
         for id in ids {
             self.nodes.start(*id).unwrap_or_else(|error| panic!("{error}"));
         }
     }
 
     /// Starts a node, and waits until it has applied all entries that the others have decided.
-    pub fn rejoin(&self, id: NodeId) {
+    pub(crate) fn rejoin(&self, id: NodeId) {
         self.launch(&[id]);
         let index = |id, name: &str| self.status(id)["groups"][0][name].as_u64();
         let others = self.nodes.ids().into_iter().filter(|other| *other != id);
@@ -106,13 +106,13 @@ impl Cluster {
     }
 
     /// The cluster file with the addresses of the nodes themselves, not those of the proxy.
-    pub fn config_file(&self) -> PathBuf {
+    pub(crate) fn config_file(&self) -> PathBuf {
         self.dir.path().join("cluster.json")
     }
 
     /// The command that runs a node, to be changed or wrapped. The node sends to the others without the
     /// proxy.
-    pub fn command(&self, id: NodeId) -> Command {
+    pub(crate) fn command(&self, id: NodeId) -> Command {
         let mut command = Command::new(program("quorate-node"));
         // Set by cargo. The dynamic linker would search there first and find nothing.
         command.env_remove("LD_LIBRARY_PATH");
@@ -122,12 +122,12 @@ impl Cluster {
     }
 
     /// Starts a node with this command, whose process must become the node.
-    pub fn start_as(&self, id: NodeId, command: Command) {
+    pub(crate) fn start_as(&self, id: NodeId, command: Command) {
         self.nodes.start_as(id, command).unwrap_or_else(|error| panic!("{error}"));
     }
 
     /// Sends SIGKILL to all nodes before it waits, so that none notices the end of the others.
-    pub fn kill_all(&self) {
+    pub(crate) fn kill_all(&self) {
         let mut running = self.nodes.ids();
         running.retain(|id| self.nodes.process(*id).is_some());
         running.iter().for_each(|id| self.signal(*id, Signal::KILL));
@@ -136,13 +136,13 @@ impl Cluster {
     }
 
     /// Sends SIGTERM and returns the exit status.
-    pub fn stop(&self, id: NodeId) -> ExitStatus {
+    pub(crate) fn stop(&self, id: NodeId) -> ExitStatus {
         self.signal(id, Signal::TERM);
         self.ended(id)
     }
 
     /// Waits until a node ends on its own. Panics if another one does.
-    pub fn ended(&self, id: NodeId) -> ExitStatus {
+    pub(crate) fn ended(&self, id: NodeId) -> ExitStatus {
         let (ended, status) = eventually(&format!("{id} ends"), || self.nodes.ended().pop());
         assert_eq!(ended, id, "{status}");
         self.nodes.forget_ended();
@@ -153,31 +153,31 @@ impl Cluster {
         kill_process(self.pid(id), signal).expect("it is our child");
     }
 
-    pub fn pid(&self, id: NodeId) -> Pid {
+    pub(crate) fn pid(&self, id: NodeId) -> Pid {
         let pid = self.nodes.process(id).and_then(|pid| Pid::from_raw(pid as i32));
         pid.unwrap_or_else(|| panic!("{id} was started"))
     }
 
     /// A file or directory of a node, such as `data`.
-    pub fn file(&self, id: NodeId, name: &str) -> PathBuf {
+    pub(crate) fn file(&self, id: NodeId, name: &str) -> PathBuf {
         self.dir.path().join(id.0.to_string()).join(name)
     }
 
     /// Everything that a node has written to standard error, over all its runs.
-    pub fn log(&self, id: NodeId) -> String {
+    pub(crate) fn log(&self, id: NodeId) -> String {
         fs::read_to_string(self.file(id, "node.log")).unwrap_or_default()
     }
 
     /// Waits until the log of a node contains this text.
-    pub fn wait_for_log(&self, id: NodeId, text: &str) {
+    pub(crate) fn wait_for_log(&self, id: NodeId, text: &str) {
         eventually(&format!("{id} logs: {text}"), || self.log(id).contains(text));
     }
 
-    pub fn kv(&self, words: &[&str]) -> Output {
+    pub(crate) fn kv(&self, words: &[&str]) -> Output {
         self.kv_command(words).finish()
     }
 
-    pub fn kv_command(&self, words: &[&str]) -> Command {
+    pub(crate) fn kv_command(&self, words: &[&str]) -> Command {
         // Some commands wait for other nodes without a limit.
         let mut command = Command::new("timeout");
         command.arg("300").arg(program("kv")).arg("--cluster").arg(self.config_file());
@@ -185,20 +185,20 @@ impl Cluster {
         command
     }
 
-    pub fn client(&self) -> Client {
+    pub(crate) fn client(&self) -> Client {
         self.client_within(TIMEOUT)
     }
 
-    pub fn client_within(&self, timeout: Duration) -> Client {
+    pub(crate) fn client_within(&self, timeout: Duration) -> Client {
         Client::connect(&self.config, self.secret.as_ref(), timeout).expect("a socket")
     }
 
-    pub fn pipeline(&self, timeout: Duration) -> Pipeline {
+    pub(crate) fn pipeline(&self, timeout: Duration) -> Pipeline {
         Pipeline::connect(&self.config, self.secret.as_ref(), timeout).expect("a socket")
     }
 
     /// Writes all pairs, of which none may fail, with at most `in_flight_max` at a time.
-    pub fn put_all(&self, in_flight_max: usize, pairs: impl IntoIterator<Item = Pair>) {
+    pub(crate) fn put_all(&self, in_flight_max: usize, pairs: impl IntoIterator<Item = Pair>) {
         let mut pipeline = self.pipeline(TIMEOUT);
         let mut pairs = pairs.into_iter().peekable();
         while pairs.peek().is_some() || pipeline.in_flight() > 0 {
@@ -212,7 +212,7 @@ impl Cluster {
     }
 
     /// The status of a node, as soon as it replies.
-    pub fn status(&self, id: NodeId) -> Value {
+    pub(crate) fn status(&self, id: NodeId) -> Value {
         match self.client().status(id) {
             Outcome::Ok(status) => serde_json::from_str(&status).expect("JSON"),
             other => panic!("{id} does not reply: {other:?}"),
@@ -220,19 +220,19 @@ impl Cluster {
     }
 
     /// Waits until the first group has a leader, and returns it.
-    pub fn leader(&self) -> NodeId {
+    pub(crate) fn leader(&self) -> NodeId {
         eventually("there is a leader", || self.nodes.leader(0))
     }
 
     /// The leader, or the first other node.
-    pub fn victim(&self, is_leader: bool) -> NodeId {
+    pub(crate) fn victim(&self, is_leader: bool) -> NodeId {
         let leader = self.leader();
         let found = self.nodes.ids().into_iter().find(|id| (*id == leader) == is_leader);
         found.expect("there are others")
     }
 
     /// The links between nodes, and those from and to the clients of a load.
-    pub fn links(&self) -> (Vec<Link>, Vec<Link>) {
+    pub(crate) fn links(&self) -> (Vec<Link>, Vec<Link>) {
         let is_node = |end| matches!(end, Endpoint::Node(_));
         self.proxy.links().into_iter().partition(|link| is_node(link.from) && is_node(link.to))
     }
@@ -249,7 +249,10 @@ impl Drop for Cluster {
 }
 
 /// Repeats each of `jobs` in a thread of its own, until `main` has ended or panicked.
-pub fn repeat_during(jobs: impl IntoIterator<Item = impl FnMut() + Send>, main: impl FnOnce()) {
+pub(crate) fn repeat_during(
+    jobs: impl IntoIterator<Item = impl FnMut() + Send>,
+    main: impl FnOnce(),
+) {
     // The threads end when this reference is dropped.
     let running = Arc::new(());
     thread::scope(|scope| {
@@ -268,11 +271,11 @@ pub fn repeat_during(jobs: impl IntoIterator<Item = impl FnMut() + Send>, main: 
 }
 
 /// Whether the tests run at full size.
-pub fn is_full() -> bool {
+pub(crate) fn is_full() -> bool {
     env::var_os("FULL").is_some_and(|full| full == "1")
 }
 
 /// A number that depends on the size of the tests.
-pub fn size(small: usize, full: usize) -> usize {
+pub(crate) fn size(small: usize, full: usize) -> usize {
     if is_full() { full } else { small }
 }

@@ -25,7 +25,7 @@ const KEYS: usize = 20;
 const LARGE_BYTES: usize = 60_000;
 
 /// Running clients.
-pub struct Load<'a> {
+pub(crate) struct Load<'a> {
     cluster: &'a Cluster,
     state: Arc<State>,
     clients: Vec<JoinHandle<io::Result<()>>>,
@@ -41,12 +41,12 @@ struct State {
 
 impl<'a> Load<'a> {
     /// Starts the clients. Few of their values are large.
-    pub fn start(cluster: &'a Cluster) -> Load<'a> {
+    pub(crate) fn start(cluster: &'a Cluster) -> Load<'a> {
         Load::with_large_values(cluster, 50)
     }
 
     /// Starts the clients. One value in `every` is large.
-    pub fn with_large_values(cluster: &'a Cluster, every: u64) -> Load<'a> {
+    pub(crate) fn with_large_values(cluster: &'a Cluster, every: u64) -> Load<'a> {
         let recorder = Recorder::create(&cluster.dir.path().join("history.jsonl"));
         let (recorder, seen_values) = (recorder.expect("a file"), SeenValues::new(KEYS));
         let state = Arc::new(State { recorder, seen_values, is_over: AtomicBool::new(false) });
@@ -60,7 +60,7 @@ impl<'a> Load<'a> {
 
     /// Waits until `more` further operations are completed. Only a stall is a failure: on a busy machine and
     /// over damaged links, large values make progress slow.
-    pub fn wait_for(&self, more: usize) {
+    pub(crate) fn wait_for(&self, more: usize) {
         let completed = || {
             let counts = self.state.recorder.totals();
             counts.ok.sum() + counts.failed
@@ -73,7 +73,7 @@ impl<'a> Load<'a> {
     }
 
     /// Stops the clients, reads all keys, and checks the history and the replicas. All nodes must run.
-    pub fn finish(self) {
+    pub(crate) fn finish(self) {
         let Load { cluster, state, clients, every } = self;
         state.is_over.store(true, Ordering::Relaxed);
         for client in clients {
@@ -109,7 +109,7 @@ impl State {
             (&RateLimit::new(0), CLIENTS as usize, recorder.started());
         let shared = Shared { recorder, rate_limit, seen_values, clients, started, is_over };
         let generator = Generator::of(&REGISTER, 1, number, KEYS, false);
-        run_client(ClientLoad { number, generator, starts: &[] }, client, &shared)
+        run_client(ClientLoad { number, generator, starts: &[] }, client, None, None, &shared)
     }
 }
 

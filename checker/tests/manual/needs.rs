@@ -18,7 +18,7 @@ enum Need {
 }
 
 /// Names something that `step` needs and this machine lacks.
-pub fn lacked(step: &Step) -> Option<&'static str> {
+pub(crate) fn lacked(step: &Step) -> Option<&'static str> {
     needs(&step.action).into_iter().find_map(|need| match need {
         Need::Namespaces => {
             // The second call fails the test if a sandbox is required.

@@ -12,7 +12,7 @@ use rustix::process::{getegid, geteuid};
 use rustix::thread::{UnshareFlags, unshare_unsafe};
 
 /// Whether this machine permits [`isolate`].
-pub fn is_available() -> bool {
+pub(crate) fn is_available() -> bool {
     static IS_AVAILABLE: LazyLock<bool> =
         LazyLock::new(|| isolate(&mut Command::new("true")).status().is_ok());
     *IS_AVAILABLE
@@ -20,7 +20,7 @@ pub fn is_available() -> bool {
 
 /// Makes `command` start in a network of its own, as the same user.
 #[expect(unsafe_code, reason = "only a process with one thread can enter a user namespace")]
-pub fn isolate(command: &mut Command) -> &mut Command {
+pub(crate) fn isolate(command: &mut Command) -> &mut Command {
     let same = |id: u32| format!("{id} {id} 1");
     let (users, groups) = (same(geteuid().as_raw()), same(getegid().as_raw()));
     let request = loopback_up();

@@ -36,12 +36,12 @@ const RUNS: [&str; 19] = [
     "8fe2077/bank",
 ];
 
-pub fn pinned(release: &str, name: &str) -> PathBuf {
+pub(crate) fn pinned(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(release).join(name)
 }
 
 /// Returns a project whose directory `run` is a copy of a sample.
-pub fn copy_of(sample: &str) -> Project {
+pub(crate) fn copy_of(sample: &str) -> Project {
     let project = Project::new();
     project.command("cp").arg("-R").arg(pinned(sample, "")).arg("run").expect(0, &[]);
     project
@@ -59,7 +59,7 @@ fn dir_in(said: &str) -> &Path {
 }
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
-pub fn keys(json: &Json, path: &str) -> BTreeSet<String> {
+pub(crate) fn keys(json: &Json, path: &str) -> BTreeSet<String> {
     match json {
         Json::Array(elements) => elements.iter().flat_map(|one| keys(one, path)).collect(),
         Json::Object(fields) => {

@@ -51,7 +51,7 @@ macro_rules! cases {
 pub(crate) use {cases, tests};
 
 /// Panics if [`check`] fails, and then keeps the files. Without a project, the test is left out.
-pub fn run(file: &str, text: &str, name: &str, project: Option<Project>) {
+pub(crate) fn run(file: &str, text: &str, name: &str, project: Option<Project>) {
     let Some(project) = project else { return };
     if let Err(why) = check(file, text, name, &project) {
         panic!("\n{why}the files are in {}", project.keep().display());
@@ -59,7 +59,7 @@ pub fn run(file: &str, text: &str, name: &str, project: Option<Project>) {
 }
 
 /// Runs the section `name` of `text`, the contents of `file`.
-pub fn check(file: &str, text: &str, name: &str, project: &Project) -> Result<(), String> {
+pub(crate) fn check(file: &str, text: &str, name: &str, project: &Project) -> Result<(), String> {
     let mut section = None;
     let mut block = Vec::new();
     let mut has_command = false;
@@ -82,7 +82,7 @@ pub fn check(file: &str, text: &str, name: &str, project: &Project) -> Result<()
 }
 
 /// The sections of `text` that the source of `module` does not list in [`cases!`].
-pub fn without_test<'a>(text: &'a str, module: &str) -> Vec<&'a str> {
+pub(crate) fn without_test<'a>(text: &'a str, module: &str) -> Vec<&'a str> {
     let is_listed = |name: &str| {
         let entries = [format!("    quick {name},"), format!("    slow {name},")];
         module.lines().any(|line| entries.iter().any(|entry| entry == line))

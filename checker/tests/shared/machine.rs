@@ -10,11 +10,11 @@ use std::sync::LazyLock;
 use std::{env, fs};
 
 /// If this variable is set, as in CI, a test that lacks a [`Feature`] fails.
-pub const REQUIRED: &str = "REQUIRE_SANDBOX";
+pub(crate) const REQUIRED: &str = "REQUIRE_SANDBOX";
 
 /// Each feature includes the sandbox. `probe.c` takes these names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Feature {
+pub(crate) enum Feature {
     /// Namespaces with their own `/proc` and a TUN device.
     Sandbox,
     /// FUSE.
@@ -28,10 +28,10 @@ pub enum Feature {
 }
 
 /// The features that `checker search` needs.
-pub const FOR_SEARCH: &[Feature] = &[Feature::Disk, Feature::Seccomp, Feature::Scheduler];
+pub(crate) const FOR_SEARCH: &[Feature] = &[Feature::Disk, Feature::Seccomp, Feature::Scheduler];
 
 /// Whether this machine has `feature`. If not, reports the test as skipped, or panics under [`REQUIRED`].
-pub fn has(feature: Feature) -> bool {
+pub(crate) fn has(feature: Feature) -> bool {
     static MISSING: LazyLock<BTreeMap<Feature, String>> = LazyLock::new(probe);
     let Some(cause) = MISSING.get(&feature) else { return true };
     assert!(
@@ -42,18 +42,18 @@ pub fn has(feature: Feature) -> bool {
     false
 }
 
-pub fn has_all(features: &[Feature]) -> bool {
+pub(crate) fn has_all(features: &[Feature]) -> bool {
     features.iter().copied().all(has)
 }
 
 /// Reports that a test leaves out `what`. The test harness would hide the output of `eprintln!`.
-pub fn skip(what: &str) {
+pub(crate) fn skip(what: &str) {
     writeln!(io::stderr(), "skipped: {what}").expect("standard error is open");
 }
 
 /// The path of Python, if this machine has it. A wrapper in its place would start more slowly than
 /// faults are healed.
-pub fn python() -> Option<&'static str> {
+pub(crate) fn python() -> Option<&'static str> {
     static PATH: LazyLock<Option<String>> = LazyLock::new(|| {
         let mut python = Command::new("python3");
         python.current_dir(env::temp_dir()).args(["-c", "import sys; print(sys.executable)"]);
@@ -66,7 +66,7 @@ pub fn python() -> Option<&'static str> {
 }
 
 /// Reports a skipped test unless `program` is installed.
-pub fn has_program(program: &str) -> bool {
+pub(crate) fn has_program(program: &str) -> bool {
     let is_installed = Command::new(program).arg("--version").output().is_ok();
     if !is_installed {
         skip(&format!("a test that needs {program}"));
@@ -74,7 +74,7 @@ pub fn has_program(program: &str) -> bool {
     is_installed
 }
 
-pub fn has_faketime() -> bool {
+pub(crate) fn has_faketime() -> bool {
     let is_installed = Command::new("faketime").arg("--version").output().is_ok();
     if !is_installed {
         eprintln!("left out: needs the package faketime");

@@ -8,7 +8,7 @@ const LINES: &str = "...";
 
 /// Returns `None` if the lines agree. Otherwise returns all lines: with `-` if only the page shows
 /// them, and with `+` if only the command printed them.
-pub fn difference(expected: &[String], printed: &[String]) -> Option<String> {
+pub(crate) fn difference(expected: &[String], printed: &[String]) -> Option<String> {
     // `costs[e][p]`: the lowest cost of comparing `expected[e..]` and `printed[p..]`.
     let mut costs = vec![vec![0; printed.len() + 1]; expected.len() + 1];
     let best = |costs: &[Vec<usize>], e: usize, p: usize| {

@@ -3,14 +3,14 @@
 //! see [`cases`]. This file finds the programs under test. No file here knows a single test.
 #![allow(dead_code, unused_imports, unused_macros, reason = "each test program uses a part")]
 
-pub mod cases;
-pub mod machine;
-pub mod matching;
+pub(crate) mod cases;
+pub(crate) mod machine;
+pub(crate) mod matching;
 mod nodes;
 mod output;
-pub mod page;
+pub(crate) mod page;
 mod project;
-pub mod shell;
+pub(crate) mod shell;
 mod turns;
 
 use std::path::{Path, PathBuf};
@@ -20,37 +20,37 @@ use std::time::{Duration, Instant, SystemTime};
 use std::{env, fs, thread};
 
 pub(crate) use cases::{cases, tests};
-pub use nodes::{recorded_test, step};
-pub use output::{Output, Run, Text, interrupt, json_lines};
-pub use project::Project;
-pub use turns::wait_for_turn;
+pub(crate) use nodes::{recorded_test, step};
+pub(crate) use output::{Output, Run, Text, interrupt, json_lines};
+pub(crate) use project::Project;
+pub(crate) use turns::wait_for_turn;
 
 const PROGRAMS: [&str; 3] = ["quorate-node", "kv", "quorate-etcd"];
 
 /// The path of the checker. The other programs are beside it.
-pub fn checker_path() -> &'static Path {
+pub(crate) fn checker_path() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_checker"))
 }
 
 /// The directory of all programs.
-pub fn programs() -> &'static Path {
+pub(crate) fn programs() -> &'static Path {
     checker_path().parent().expect("a program is in a directory")
 }
 
 /// The checker, without arguments. A run without `--seed` gets [`seed`].
-pub fn checker() -> Command {
+pub(crate) fn checker() -> Command {
     let mut command = Command::new(checker_path());
     command.env("CHECKER_SEED", seed()).env_remove("PYTHONUNBUFFERED");
     command
 }
 
 /// The value of `SEED`, or a fixed seed.
-pub fn seed() -> String {
+pub(crate) fn seed() -> String {
     env::var("SEED").unwrap_or(String::from("1"))
 }
 
 /// A generator whose seed is printed, and set by `SEED=`.
-pub fn random() -> fastrand::Rng {
+pub(crate) fn random() -> fastrand::Rng {
     let seed = env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
     println!("SEED={seed}");
     fastrand::Rng::with_seed(seed)
@@ -58,7 +58,7 @@ pub fn random() -> fastrand::Rng {
 
 /// The path of a program of the node. Builds the programs only if they are missing or older than their
 /// sources, as after `cargo test -p checker`.
-pub fn program(name: &str) -> PathBuf {
+pub(crate) fn program(name: &str) -> PathBuf {
     static BUILT: Once = Once::new();
     let checker = checker_path();
     BUILT.call_once(|| {
@@ -76,12 +76,12 @@ pub fn program(name: &str) -> PathBuf {
 }
 
 /// The path of the node program.
-pub fn node() -> PathBuf {
+pub(crate) fn node() -> PathBuf {
     program("quorate-node")
 }
 
 /// The path of an example of the checker. Builds all of them.
-pub fn example(name: &str) -> PathBuf {
+pub(crate) fn example(name: &str) -> PathBuf {
     build_programs();
     checker_path().with_file_name("examples").join(name)
 }
@@ -124,7 +124,7 @@ fn changed(path: &Path) -> Option<SystemTime> {
 }
 
 /// The files in `dir` that have this extension, in the order of their names.
-pub fn files_in(dir: impl AsRef<Path>, extension: &str) -> Vec<PathBuf> {
+pub(crate) fn files_in(dir: impl AsRef<Path>, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).expect("a directory");
     let mut files = Vec::from_iter(entries.map(|entry| entry.expect("it is listed").path()));
     files.retain(|file| file.extension().is_some_and(|end| end == extension));
@@ -133,7 +133,7 @@ pub fn files_in(dir: impl AsRef<Path>, extension: &str) -> Vec<PathBuf> {
 }
 
 /// The result of one look at a condition.
-pub trait Look {
+pub(crate) trait Look {
     type Found;
     fn found(self) -> Option<Self::Found>;
 }
@@ -153,7 +153,7 @@ impl<T> Look for Option<T> {
 }
 
 /// Calls `look` until it returns true or something; panics after a minute. `what`: the condition.
-pub fn eventually<L: Look>(what: &str, mut look: impl FnMut() -> L) -> L::Found {
+pub(crate) fn eventually<L: Look>(what: &str, mut look: impl FnMut() -> L) -> L::Found {
     let started = Instant::now();
     loop {
         if let Some(found) = look().found() {

@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
 /// The result of a command. As a `str`, it is standard output followed by standard error.
-pub struct Output {
+pub(crate) struct Output {
     /// `None` after a signal.
     pub code: Option<i32>,
     pub out: String,
@@ -19,7 +19,7 @@ pub struct Output {
 
 impl Output {
     /// Waits for the end of `child`.
-    pub fn of(child: Child) -> Output {
+    pub(crate) fn of(child: Child) -> Output {
         let output = child.wait_with_output().expect("it is our child");
         let [out, err] =
             [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
@@ -28,7 +28,7 @@ impl Output {
 
     /// Asserts the exit code, and `parts` in any order.
     #[track_caller]
-    pub fn expect(self, code: i32, parts: &[&str]) -> Output {
+    pub(crate) fn expect(self, code: i32, parts: &[&str]) -> Output {
         assert_eq!(self.code, Some(code), "{self}");
         self.has(parts);
         self
@@ -36,7 +36,7 @@ impl Output {
 
     /// Standard output as one JSON value.
     #[track_caller]
-    pub fn json(&self) -> Json {
+    pub(crate) fn json(&self) -> Json {
         serde_json::from_str(&self.out).expect(self)
     }
 }
@@ -56,7 +56,7 @@ impl Display for Output {
 }
 
 /// Ways to run a command. A failed test shows the commands that it has started.
-pub trait Run {
+pub(crate) trait Run {
     /// Adds the arguments in `line`, which spaces separate.
     fn words(&mut self, line: &str) -> &mut Self;
 
@@ -99,17 +99,17 @@ impl Run for Command {
 }
 
 /// The JSON value in each line of `text`.
-pub fn json_lines(text: &str) -> Vec<Json> {
+pub(crate) fn json_lines(text: &str) -> Vec<Json> {
     text.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
 }
 
 /// Sends Ctrl-C.
-pub fn interrupt(child: &Child) {
+pub(crate) fn interrupt(child: &Child) {
     kill_process(Pid::from_child(child), Signal::INT).expect("it is our child");
 }
 
 /// Assertions on an output or a file. Each returns the text, for further assertions.
-pub trait Text {
+pub(crate) trait Text {
     fn has(&self, parts: &[&str]) -> &str;
     fn has_in_order(&self, parts: &[&str]) -> &str;
     fn has_once(&self, parts: &[&str]) -> &str;

@@ -2,14 +2,14 @@
 
 /// A command or a file of a page.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Step {
+pub(crate) struct Step {
     /// The line at which the step starts, from 1.
     pub line: usize,
     pub action: Action,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum Action {
+pub(crate) enum Action {
     Write { name: String, text: String },
     Run { command: String, expected: Vec<String> },
 }
@@ -18,7 +18,7 @@ pub enum Action {
 type Mistake = (usize, &'static str);
 
 /// Returns the steps of a page in their order.
-pub fn steps(page: &str) -> Result<Vec<Step>, Mistake> {
+pub(crate) fn steps(page: &str) -> Result<Vec<Step>, Mistake> {
     let mut lines = (1..).zip(page.lines());
     let mut steps = Vec::new();
     while let Some((line, text)) = lines.next() {
@@ -51,7 +51,7 @@ pub fn steps(page: &str) -> Result<Vec<Step>, Mistake> {
 
 /// Returns the commands of a `console` block. `pattern` turns the lines below a command into those
 /// that its output must match.
-pub fn commands(
+pub(crate) fn commands(
     block: Vec<(usize, &str)>,
     pattern: fn(&[String]) -> Vec<String>,
 ) -> Result<Vec<Step>, Mistake> {

@@ -13,7 +13,7 @@ use super::matching;
 use super::page::{Action, Step};
 
 /// The result of a step.
-pub struct Output {
+pub(crate) struct Output {
     /// Standard output and error, without blanks at the ends of lines or blank lines at the end.
     pub lines: Vec<String>,
     /// The exit code; `None` if the step did not end.
@@ -22,7 +22,12 @@ pub struct Output {
 
 /// Runs the steps of the file `name`. Fails with the place and the difference of each command that
 /// differs.
-pub fn check(name: &str, steps: &[Step], bash: Command, deadline: Duration) -> Result<(), String> {
+pub(crate) fn check(
+    name: &str,
+    steps: &[Step],
+    bash: Command,
+    deadline: Duration,
+) -> Result<(), String> {
     let started = Instant::now();
     let outputs = run(steps, bash, deadline).map_err(|error| format!("{name}: {error}\n"))?;
     let mut failures = String::new();
@@ -51,7 +56,11 @@ pub fn check(name: &str, steps: &[Step], bash: Command, deadline: Duration) -> R
 
 /// Runs `steps` in `bash`, and returns an output for each. Then kills all processes that the steps
 /// have started.
-pub fn run(steps: &[Step], mut bash: Command, deadline: Duration) -> io::Result<Vec<Output>> {
+pub(crate) fn run(
+    steps: &[Step],
+    mut bash: Command,
+    deadline: Duration,
+) -> io::Result<Vec<Output>> {
     let records = tempfile::tempdir()?;
     let records = records.path();
     let script = records.join("page.sh");

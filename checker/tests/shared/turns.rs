@@ -10,7 +10,7 @@ static TAKEN: Mutex<usize> = Mutex::new(0);
 static RETURNED: Condvar = Condvar::new();
 
 /// Waits until the current test may start clusters. Its turn ends with its thread.
-pub fn wait_for_turn() {
+pub(crate) fn wait_for_turn() {
     thread_local!(static TURN: Turn = Turn::take());
     TURN.with(|_| ());
 }

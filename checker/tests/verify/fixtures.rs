@@ -8,16 +8,16 @@ use serde_json::{Value as Json, json};
 
 use crate::shared::{self, Output, Project, Run, Text};
 
-pub fn histories() -> PathBuf {
+pub(crate) fn histories() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories")
 }
 
 /// Runs `checker verify` in [`histories`].
-pub fn verify<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Output {
+pub(crate) fn verify<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Output {
     verify_input(arguments, b"")
 }
 
-pub fn verify_input<A: AsRef<OsStr>>(
+pub(crate) fn verify_input<A: AsRef<OsStr>>(
     arguments: impl IntoIterator<Item = A>,
     input: &[u8],
 ) -> Output {
@@ -26,7 +26,7 @@ pub fn verify_input<A: AsRef<OsStr>>(
 
 /// Verifies `history`, and asserts the exit code and `parts` of the output. A refusal must be one line.
 #[track_caller]
-pub fn check(options: &str, history: &str, code: i32, parts: &[&str]) -> Output {
+pub(crate) fn check(options: &str, history: &str, code: i32, parts: &[&str]) -> Output {
     println!("{history:.2000}");
     let output = verify_input(options.split_whitespace().chain(["-"]), history.as_bytes());
     if code == 254 {
@@ -36,18 +36,18 @@ pub fn check(options: &str, history: &str, code: i32, parts: &[&str]) -> Output 
 }
 
 /// One line of a history in EDN.
-pub fn edn(process: impl Display, kind: &str, f: &str, value: &str) -> String {
+pub(crate) fn edn(process: impl Display, kind: &str, f: &str, value: &str) -> String {
     format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n")
 }
 
 /// One line of a history in JSON, at a time in nanoseconds.
-pub fn timed(time: u64, process: u64, kind: &str, f: &str, value: impl Display) -> String {
+pub(crate) fn timed(time: u64, process: u64, kind: &str, f: &str, value: impl Display) -> String {
     let fields = format!(r#""time":{time},"process":{process},"type":"{kind}","f":"{f}""#);
     format!("{{{fields},\"value\":{value}}}\n")
 }
 
 /// Formats the events of transactions: each is a process, a type and steps.
-pub fn events(events: &[(u32, &str, &str)]) -> String {
+pub(crate) fn events(events: &[(u32, &str, &str)]) -> String {
     let line = |(process, kind, steps): &(u32, &str, &str)| {
         format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"txn\",\"value\":{steps}}}\n")
     };
@@ -55,13 +55,13 @@ pub fn events(events: &[(u32, &str, &str)]) -> String {
 }
 
 /// Transactions with these steps, which all start before the first one ends.
-pub fn concurrent(steps: &[&str]) -> String {
+pub(crate) fn concurrent(steps: &[&str]) -> String {
     let of = |kind| (0..).zip(steps).map(move |(process, steps)| (process, kind, *steps));
     events(&Vec::from_iter(of("invoke").chain(of("ok"))))
 }
 
 /// Two transactions overwrite each other, and two others read their writes in opposite orders.
-pub const OPPOSITE_ORDERS: &[&str] = &[
+pub(crate) const OPPOSITE_ORDERS: &[&str] = &[
     r#"[["w","x",1],["w","y",1]]"#,
     r#"[["w","x",2],["w","y",2]]"#,
     r#"[["r","x",1],["r","y",2]]"#,
@@ -69,7 +69,7 @@ pub const OPPOSITE_ORDERS: &[&str] = &[
 ];
 
 /// The directory of a run with two clients, three nodes, one fault and this history.
-pub fn run_dir(history: &str) -> Project {
+pub(crate) fn run_dir(history: &str) -> Project {
     let project = Project::empty("run");
     let fault = json!({
         "kind": "kill", "what": "kill leader: n1, n1 leads", "touched": 1,
@@ -103,7 +103,7 @@ pub fn run_dir(history: &str) -> Project {
 }
 
 /// The page of the run in `project`.
-pub fn page_of_run(project: &Project) -> String {
+pub(crate) fn page_of_run(project: &Project) -> String {
     let mut report = std::process::Command::new(env!("CARGO_BIN_EXE_checker"));
     let output = report.arg("report").arg(&project.dir).output().expect("the checker starts");
     assert!(output.status.success(), "{output:?}");
@@ -111,7 +111,7 @@ pub fn page_of_run(project: &Project) -> String {
 }
 
 /// A write of `a`, then a write of `b`, then a stale read of `a`.
-pub fn stale(a: &str, b: &str) -> String {
+pub(crate) fn stale(a: &str, b: &str) -> String {
     let event =
         |time, process, kind, f, value: Json| timed(time, process, kind, f, json!(["k", value]));
     let fault = json!({
@@ -132,7 +132,7 @@ pub fn stale(a: &str, b: &str) -> String {
 
 /// A history in which each operation takes 1 ms, and the next one starts 1 ms later.
 /// `operations`: the function, and the values of the invocation and of the completion.
-pub fn sequential(operations: &[(&str, Json, Json)]) -> String {
+pub(crate) fn sequential(operations: &[(&str, Json, Json)]) -> String {
     let lines = (0..).zip(operations).map(|(number, (f, invoked, completed))| {
         let event = |ms: u64, kind, value| timed(ms * 1_000_000, number % 2, kind, f, value);
         event(2 * number + 1, "invoke", invoked) + &event(2 * number + 2, "ok", completed)
@@ -141,7 +141,7 @@ pub fn sequential(operations: &[(&str, Json, Json)]) -> String {
 }
 
 /// Appends 1 to the lists `a` and `<b>`, then finds `read` in `<b>`.
-pub fn lists(read: Json) -> String {
+pub(crate) fn lists(read: Json) -> String {
     let append = |key: &str| ("txn", json!([["append", key, 1]]), json!([["append", key, 1]]));
     let read = ("txn", json!([["r", "<b>", null]]), json!([["r", "<b>", read]]));
     sequential(&[append("a"), append("<b>"), read])

@@ -5,7 +5,7 @@ use quorate_core::protocol::{Envelope, NodeId};
 
 /// A choice of the model. All but the last are an event at one node.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub enum Action {
+pub(crate) enum Action {
     /// A lost message is one that never arrives.
     Deliver(Shared<Envelope>),
     Elect(NodeId),
@@ -35,7 +35,7 @@ pub enum Action {
 }
 
 #[derive(PartialEq, Eq, Hash)]
-pub struct ClientRequest {
+pub(crate) struct ClientRequest {
     pub client: u64,
     pub number: u64,
     pub is_write: bool,
@@ -44,7 +44,7 @@ pub struct ClientRequest {
 
 impl Action {
     /// The node that acts; none for the fair phase.
-    pub fn node(&self) -> Option<NodeId> {
+    pub(crate) fn node(&self) -> Option<NodeId> {
         match self {
             Action::Deliver(envelope) => Some(envelope.to),
             Action::Elect(node)
@@ -66,14 +66,14 @@ impl Action {
     }
 
     /// Whether the action appends the next letter.
-    pub fn appends(&self) -> bool {
+    pub(crate) fn appends(&self) -> bool {
         matches!(self, Action::Propose(_) | Action::Batch(_))
     }
 }
 
 impl<M: Machine> World<M> {
     /// Adds all possible actions except the arrivals of messages to `actions`.
-    pub fn local_actions<A: From<Action>>(&self, bounds: &Bounds, actions: &mut Vec<A>) {
+    pub(crate) fn local_actions<A: From<Action>>(&self, bounds: &Bounds, actions: &mut Vec<A>) {
         let left = self.left;
         let mut may = |allowed: bool, action: Action| {
             if allowed {
@@ -114,7 +114,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Adds the possible arrivals of messages to `actions`.
-    pub fn deliveries<A: From<Action>>(&self, actions: &mut Vec<A>) {
+    pub(crate) fn deliveries<A: From<Action>>(&self, actions: &mut Vec<A>) {
         for sent in self.network.iter() {
             if (!sent.arrived || self.left.duplicates > 0) && self.is_up(sent.envelope.to) {
                 actions.push(Action::Deliver(sent.envelope.clone()).into());

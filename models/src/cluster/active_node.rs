@@ -13,7 +13,7 @@ use quorate_core::protocol::{
 
 /// A node, with the outputs that its owner has not taken yet.
 #[derive(Clone)]
-pub struct ActiveNode<M: Machine> {
+pub(crate) struct ActiveNode<M: Machine> {
     pub node: Node<M>,
     pub sent: Vec<Envelope>,
     pub answers: Vec<Answer<M::Reply>>,
@@ -26,7 +26,7 @@ pub struct ActiveNode<M: Machine> {
 
 /// The outputs of a replica that are neither messages nor writes.
 #[derive(Clone, Default)]
-pub struct Notices {
+pub(crate) struct Notices {
     pub suspicions: Vec<Suspicion>,
     pub elected: Option<Ballot>,
     /// The index of each snapshot that it has started to save, and whether that was pulled.
@@ -39,10 +39,10 @@ pub struct Notices {
 const ELECTION_TICKS_MAX: usize = 12;
 
 /// The maximum number of writes and snapshots that a fast disk completes after one step.
-pub const WRITES_MAX: usize = 1_000;
+pub(crate) const WRITES_MAX: usize = 1_000;
 
 impl<M: Machine> ActiveNode<M> {
-    pub fn new(node: Node<M>, writes: Writes) -> ActiveNode<M> {
+    pub(crate) fn new(node: Node<M>, writes: Writes) -> ActiveNode<M> {
         ActiveNode {
             node,
             sent: Vec::new(),
@@ -55,14 +55,14 @@ impl<M: Machine> ActiveNode<M> {
     }
 
     /// Starts a new replica on an empty disk. `initial`: the state before the first entry.
-    pub fn create(&mut self, config: Config, initial: M) -> Result<(), Violation> {
+    pub(crate) fn create(&mut self, config: Config, initial: M) -> Result<(), Violation> {
         let mut output = Output::default();
         self.node = Node::create(config, initial, &mut output);
         self.start(output)
     }
 
     /// Starts the replica from its disk. Returns why it refuses, if it does.
-    pub fn restart(
+    pub(crate) fn restart(
         &mut self,
         config: Config,
         initial: M,
@@ -76,14 +76,14 @@ impl<M: Machine> ActiveNode<M> {
     }
 
     /// Passes an input to the replica, and carries out the output.
-    pub fn step(&mut self, input: Input<'_>) -> Result<(), Violation> {
+    pub(crate) fn step(&mut self, input: Input<'_>) -> Result<(), Violation> {
         let mut output = Output::default();
         self.events.step(&mut self.node, input, &mut output)?;
         self.carry_out(output)
     }
 
     /// Requests a snapshot, and that the log is trimmed.
-    pub fn compact(&mut self) -> Result<(), Violation> {
+    pub(crate) fn compact(&mut self) -> Result<(), Violation> {
         let replica = self.node.replica.as_mut().expect("only running nodes compact");
         let before = Observed::of(replica);
         let mut output = Output::default();
@@ -95,7 +95,7 @@ impl<M: Machine> ActiveNode<M> {
 
     /// Elects this node: lets heartbeats pass, to which all peers reply that they see no leader,
     /// until the node takes a new ballot. Returns false if it does not.
-    pub fn elect(&mut self) -> Result<bool, Violation> {
+    pub(crate) fn elect(&mut self) -> Result<bool, Violation> {
         let replica = self.node.replica.as_ref().expect("only running nodes are elected");
         let (config, base) = (replica.config().clone(), Ballot::base(replica.roster_number()));
         for _ in 0..ELECTION_TICKS_MAX {
@@ -113,7 +113,7 @@ impl<M: Machine> ActiveNode<M> {
     }
 
     /// Removes the heartbeats of an election, which have had their replies.
-    pub fn forget_heartbeats(&mut self) {
+    pub(crate) fn forget_heartbeats(&mut self) {
         self.sent.retain(|sent| !matches!(sent.message, Message::HeartbeatRequest { .. }));
     }
 
@@ -162,7 +162,7 @@ impl<M: Machine> ActiveNode<M> {
 }
 
 /// The violation of a node that has exceeded [`WRITES_MAX`].
-pub fn endless_writes() -> Violation {
+pub(crate) fn endless_writes() -> Violation {
     let detail = format!("each completed write or snapshot causes another one, {WRITES_MAX} times");
     Violation::new(watchdog::STEP_ENDS, detail)
 }

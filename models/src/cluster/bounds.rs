@@ -7,7 +7,7 @@ use quorate_core::protocol::{
 
 /// The nodes and links of a model, and the limits of its paths.
 #[derive(Clone, Debug)]
-pub struct Bounds {
+pub(crate) struct Bounds {
     /// The number of nodes. Their ids start at one.
     pub nodes: u16,
     /// Nodes that may be elected. In elections by heartbeat: nodes whose clocks tick.
@@ -49,7 +49,7 @@ pub struct Bounds {
 
 /// When writes become durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Writes {
+pub(crate) enum Writes {
     /// Writes become durable in the same step, as on an infinitely fast disk.
     AtOnce,
     /// Writes become durable in a later action. A crash before it loses the write.
@@ -58,7 +58,7 @@ pub enum Writes {
 
 /// How replicas are elected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Elections {
+pub(crate) enum Elections {
     /// Any candidate may be elected at any time, with the next ballot above all it has seen. This
     /// needs far fewer states than elections by heartbeat.
     Free,
@@ -72,7 +72,7 @@ pub enum Elections {
 
 /// How often each kind of choice may still occur on a path.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Budget {
+pub(crate) struct Budget {
     /// Elections that the model chooses: see [`Elections::Free`].
     pub elections: u16,
     /// Entries that clients append.
@@ -92,7 +92,7 @@ pub struct Budget {
 }
 
 /// The default size limit of messages. All entries of a model fit into one message.
-pub const MESSAGE_BYTES: usize = 16 << 10;
+pub(super) const MESSAGE_BYTES: usize = 16 << 10;
 
 /// The election timeout: a peer that has not replied to the last two heartbeats is not connected.
 /// With a longer timeout, no search would reach that state.
@@ -100,7 +100,7 @@ const ELECTION_TICKS: u32 = 2;
 
 impl Budget {
     /// The budget of a walk, which never decreases.
-    pub const UNLIMITED: Budget = Budget {
+    pub(crate) const UNLIMITED: Budget = Budget {
         elections: u16::MAX,
         entries: u16::MAX,
         crashes: u16::MAX,
@@ -112,7 +112,7 @@ impl Budget {
     };
 
     /// Uses one choice of a field.
-    pub fn spend(count: &mut u16) {
+    pub(crate) fn spend(count: &mut u16) {
         if *count != u16::MAX {
             *count -= 1;
         }
@@ -121,7 +121,7 @@ impl Budget {
 
 impl Bounds {
     /// Creates the bounds of three linked nodes with fast disks, any of which may lead.
-    pub fn new(budget: Budget) -> Bounds {
+    pub(crate) fn new(budget: Budget) -> Bounds {
         Bounds {
             nodes: 3,
             candidates: vec![1, 2, 3],
@@ -145,18 +145,18 @@ impl Bounds {
         }
     }
 
-    pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.nodes).map(NodeId)
     }
 
     /// Whether these are the bounds of a walk. Only walks have batches, handovers, compactions on request, and reads
     /// at any node.
-    pub fn is_walk(&self) -> bool {
+    pub(crate) fn is_walk(&self) -> bool {
         self.elections == Elections::Both
     }
 
     /// Whether `node` may be elected when `left` elections are left.
-    pub fn may_elect(&self, node: NodeId, left: u16) -> bool {
+    pub(crate) fn may_elect(&self, node: NodeId, left: u16) -> bool {
         let turn = usize::from(self.budget.elections.saturating_sub(left));
         match self.in_turn {
             true => left > 0 && self.candidates.iter().cycle().nth(turn) == Some(&node.0),
@@ -165,7 +165,7 @@ impl Bounds {
     }
 
     /// Whether two nodes are linked.
-    pub fn linked(&self, one: NodeId, other: NodeId) -> bool {
+    pub(crate) fn linked(&self, one: NodeId, other: NodeId) -> bool {
         let (one, other) = (one.0.min(other.0), one.0.max(other.0));
         let exist = 1 <= one && other <= self.nodes;
         let is_added = other > self.nodes - self.added_nodes;
@@ -173,13 +173,13 @@ impl Bounds {
     }
 
     /// Whether `from` can exchange messages with `to` in the fair phase, or is `to`.
-    pub fn reaches(&self, from: NodeId, to: NodeId) -> bool {
+    pub(crate) fn reaches(&self, from: NodeId, to: NodeId) -> bool {
         let is_cut_off = self.unreachable.is_some_and(|node| node == from || node == to);
         !is_cut_off && (from == to || self.linked(from, to))
     }
 
     /// Whether the network of this model carries a message.
-    pub fn carries(&self, envelope: &Envelope) -> bool {
+    pub(crate) fn carries(&self, envelope: &Envelope) -> bool {
         let leading = match &envelope.message {
             Message::HeartbeatRequest { leading, .. } => Some(leading.is_some()),
             Message::HeartbeatReply { .. } => Some(false),
@@ -198,7 +198,7 @@ impl Bounds {
     }
 
     /// The roster after change `number`, counted from one; none if there is no such change.
-    pub fn roster(&self, number: u32) -> Option<Roster> {
+    pub(crate) fn roster(&self, number: u32) -> Option<Roster> {
         Some(Roster {
             number,
             members: Members::of(self.members(number)?).expect("each node once"),
@@ -206,7 +206,7 @@ impl Bounds {
     }
 
     /// The members after `number` changes, sorted; none if there are fewer changes.
-    pub fn members(&self, number: u32) -> Option<Vec<Member>> {
+    pub(crate) fn members(&self, number: u32) -> Option<Vec<Member>> {
         let founders = (self.founder_ids().collect(), Vec::new());
         let (voters, learners) =
             std::iter::once(&founders).chain(&self.rosters).nth(number as usize)?;
@@ -224,7 +224,7 @@ impl Bounds {
         Some(members)
     }
 
-    pub fn config(&self, node: NodeId) -> Config {
+    pub(crate) fn config(&self, node: NodeId) -> Config {
         let default = Config::new(GroupId(0), node, Members::new(self.founder_ids().map(NodeId)));
         Config {
             priority: u8::from(self.preferred == Some(node)),

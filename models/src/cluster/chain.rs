@@ -6,7 +6,7 @@ use quorate_core::protocol::{Index, Malformed, StateMachine};
 
 /// A hash over all applied entries, in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Chain(u64);
+pub(crate) struct Chain(u64);
 
 impl StateMachine for Chain {
     /// The state, so that no two entries have the same reply.

@@ -10,7 +10,7 @@ use quorate_core::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, S
 use std::fmt;
 
 /// The words of the models that run the core.
-pub fn legend(bounds: &Bounds) -> Legend {
+pub(crate) fn legend(bounds: &Bounds) -> Legend {
     let mut legend = vec![("n1 -> n2", "a message arrives; one that you never choose is lost")];
     legend.extend(MESSAGE_WORDS);
     if bounds.snapshot_every > 0 {
@@ -74,7 +74,7 @@ impl fmt::Debug for Action {
 }
 
 /// Formats the entries `from..to` of a replica's log.
-pub fn log_text<M: Machine>(replica: &Replica<M>, from: Index, to: Index) -> String {
+pub(crate) fn log_text<M: Machine>(replica: &Replica<M>, from: Index, to: Index) -> String {
     Vec::from_iter(replica.log().iter(from, to).map(entry_text::<M>)).join(", ")
 }
 
@@ -215,7 +215,7 @@ impl<M: Machine> fmt::Debug for World<M> {
 }
 
 /// Returns the changes from one state to the next, one line each.
-pub fn effects<M: Machine>(before: &World<M>, after: &World<M>) -> Vec<String> {
+pub(crate) fn effects<M: Machine>(before: &World<M>, after: &World<M>) -> Vec<String> {
     effects_with(before, after, |_| "")
 }
 
@@ -306,7 +306,7 @@ impl<M: Machine> fmt::Display for Phase<'_, M> {
 }
 
 /// Describes a path: each action with its effects.
-pub fn describe_path<'a, M: Machine + 'a>(
+pub(crate) fn describe_path<'a, M: Machine + 'a>(
     path: impl Iterator<Item = (&'a World<M>, Option<&'a (impl fmt::Display + 'a)>)> + Clone,
 ) -> Vec<String> {
     // The fixed steps before a search may already violate a property.
@@ -329,7 +329,7 @@ pub fn describe_path<'a, M: Machine + 'a>(
 }
 
 /// Returns the action after `path[step]` as an event of a diagram with one line for each node.
-pub fn event<'a, M: Machine + 'a>(
+pub(crate) fn event<'a, M: Machine + 'a>(
     action: &Action,
     step: usize,
     path: impl Fn(usize) -> &'a World<M>,

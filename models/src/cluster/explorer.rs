@@ -10,7 +10,7 @@ use serde::Serialize;
 /// What a node does for the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Role {
+pub(crate) enum Role {
     Down,
     Recovering,
     /// A spare node, or one that was removed.
@@ -24,7 +24,7 @@ pub enum Role {
 
 impl Role {
     /// `replica`: none while the node is down.
-    pub fn of<M: Machine>(replica: Option<&Replica<M>>) -> Role {
+    pub(crate) fn of<M: Machine>(replica: Option<&Replica<M>>) -> Role {
         let Some(replica) = replica else { return Role::Down };
         let status = replica.status();
         let config = replica.config();
@@ -41,7 +41,7 @@ impl Role {
         }
     }
 
-    pub fn text(self) -> &'static str {
+    pub(crate) fn text(self) -> &'static str {
         match self {
             Role::Down => "down",
             Role::Recovering => "recovering",
@@ -56,7 +56,7 @@ impl Role {
 }
 
 impl<M: Machine> World<M> {
-    pub fn rows(&self) -> Vec<NodeRow> {
+    pub(crate) fn rows(&self) -> Vec<NodeRow> {
         let named = self
             .nodes
             .iter()
@@ -65,7 +65,7 @@ impl<M: Machine> World<M> {
         named.collect()
     }
 
-    pub fn kind(&self, action: &Action) -> Option<ActionKind> {
+    pub(crate) fn kind(&self, action: &Action) -> Option<ActionKind> {
         match action {
             Action::Elect(node) => Some(ActionKind::Election(usize::from(node.0) - 1)),
             Action::Propose(_) | Action::Change(_) => Some(ActionKind::Request),

@@ -19,7 +19,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The name of the property.
-pub const PROGRESS: &str = "a connected quorum makes progress";
+pub(crate) const PROGRESS: &str = "a connected quorum makes progress";
 
 /// The limit of the phase: 100 election timeouts.
 const ROUNDS_MAX: usize = 200;
@@ -31,7 +31,7 @@ const CONSEQUENCES_MAX: usize = 5_000;
 const SHOWN_ACTIONS_MAX: usize = 8;
 
 /// A fair phase.
-pub struct FairPhase<M: Machine> {
+pub(crate) struct FairPhase<M: Machine> {
     bounds: Bounds,
     /// The present state. Its network is empty: the phase has a queue instead.
     pub world: World<M>,
@@ -45,7 +45,7 @@ pub struct FairPhase<M: Machine> {
 }
 
 /// Runs the fair phase until it has made progress, or its world is broken.
-pub fn run<M: Machine>(world: &World<M>, bounds: &Bounds) -> FairPhase<M> {
+pub(crate) fn run<M: Machine>(world: &World<M>, bounds: &Bounds) -> FairPhase<M> {
     let world = World { network: Network::default(), left: Budget::UNLIMITED, ..world.clone() };
     let mut phase = FairPhase {
         bounds: Bounds { elections: Elections::Both, ..bounds.clone() },

@@ -11,29 +11,29 @@ mod action;
 mod active_node;
 mod bounds;
 mod chain;
-pub mod display;
+pub(crate) mod display;
 mod explorer;
-pub mod fair;
+pub(crate) mod fair;
 mod model;
 mod network;
-pub mod reductions;
+pub(crate) mod reductions;
 mod setup;
 mod shared;
 #[cfg(test)]
 mod tests;
 mod transition;
 
-pub use action::{Action, ClientRequest};
-pub use active_node::{ActiveNode, WRITES_MAX, endless_writes};
-pub use bounds::{Bounds, Budget, Elections, Writes};
-pub use chain::Chain;
-pub use explorer::Role;
-pub use model::{Choice, WalkedModel};
-pub use network::{Addressed, Network, is_heartbeat};
-pub use quorate_core::memory::Node;
-pub use setup::{Move, NO_SETUP, Setup};
-pub use shared::Shared;
-pub use transition::{KEY, Transition, entry_name};
+pub(crate) use action::{Action, ClientRequest};
+pub(crate) use active_node::{ActiveNode, WRITES_MAX, endless_writes};
+pub(crate) use bounds::{Bounds, Budget, Elections, Writes};
+pub(crate) use chain::Chain;
+pub(crate) use explorer::Role;
+pub(crate) use model::{Choice, WalkedModel};
+pub(crate) use network::{Addressed, Network, is_heartbeat};
+pub(crate) use quorate_core::memory::Node;
+pub(crate) use setup::{Move, NO_SETUP, Setup};
+pub(crate) use shared::Shared;
+pub(crate) use transition::{KEY, Transition, entry_name};
 
 use crate::guard::{NO_ASSERTION_FAILS, guarded};
 use crate::watchdog;
@@ -43,12 +43,12 @@ use reductions::Reductions;
 use std::sync::Arc;
 
 /// The state machine of a model. Its default is the state before the first entry.
-pub trait Machine: EntryText + Default {}
+pub(crate) trait Machine: EntryText + Default {}
 impl<M: EntryText + Default> Machine for M {}
 
 /// One state of a cluster.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct World<M: Machine> {
+pub(crate) struct World<M: Machine> {
     pub nodes: Vec<Shared<Node<M>>>,
     pub network: Network,
     pub left: Budget,
@@ -62,7 +62,7 @@ pub struct World<M: Machine> {
 }
 
 /// The result of an action.
-pub struct Stepped<S, M: Machine> {
+pub(crate) struct Stepped<S, M: Machine> {
     /// None if the action changes nothing.
     pub next: Option<S>,
     /// What the node did; none if no single node has acted.
@@ -71,19 +71,19 @@ pub struct Stepped<S, M: Machine> {
 
 impl<S, M: Machine> Stepped<S, M> {
     /// The messages that the node has sent, including those that were in transit already.
-    pub fn sent(&self) -> &[Shared<Envelope>] {
+    pub(crate) fn sent(&self) -> &[Shared<Envelope>] {
         self.transition.as_ref().map_or(&[], |transition| &transition.sent)
     }
 }
 
 /// The names of the invariants of a cluster. `has_reads`: whether its clients read.
-pub fn invariants<M: Machine>(has_reads: bool) -> Vec<&'static str> {
+pub(crate) fn invariants<M: Machine>(has_reads: bool) -> Vec<&'static str> {
     [NO_ASSERTION_FAILS].into_iter().chain(oracle::names::<M>(has_reads)).collect()
 }
 
 impl<M: Machine> World<M> {
     /// Returns new nodes and an empty network.
-    pub fn new(bounds: &Bounds) -> World<M> {
+    pub(crate) fn new(bounds: &Bounds) -> World<M> {
         let mut broken = None;
         let create = |id| {
             Shared::new(transition::create(bounds, id).unwrap_or_else(|violation| {
@@ -102,21 +102,21 @@ impl<M: Machine> World<M> {
         }
     }
 
-    pub fn node(&self, node: NodeId) -> &Node<M> {
+    pub(crate) fn node(&self, node: NodeId) -> &Node<M> {
         &self.nodes[usize::from(node.0) - 1]
     }
 
-    pub fn is_up(&self, node: NodeId) -> bool {
+    pub(crate) fn is_up(&self, node: NodeId) -> bool {
         self.node(node).replica.is_some()
     }
 
     /// The replicas of running nodes.
-    pub fn replicas(&self) -> impl Iterator<Item = &Replica<M>> {
+    pub(crate) fn replicas(&self) -> impl Iterator<Item = &Replica<M>> {
         self.nodes.iter().filter_map(|node| node.replica.as_ref())
     }
 
     /// Takes an action.
-    pub fn step(
+    pub(crate) fn step(
         &self,
         bounds: &Bounds,
         reductions: &Reductions<Transition<M>>,

@@ -6,7 +6,7 @@ use quorate_core::protocol::NodeId;
 use std::fmt::Display;
 
 /// A model of a cluster of real replicas.
-pub trait WalkedModel: CheckedModel<Action: From<Action>> + Display {
+pub(crate) trait WalkedModel: CheckedModel<Action: From<Action>> + Display {
     type Machine: Machine;
 
     fn bounds(&self) -> &Bounds;
@@ -23,7 +23,7 @@ pub trait WalkedModel: CheckedModel<Action: From<Action>> + Display {
 }
 
 /// An action of either model.
-pub enum Choice<'a> {
+pub(crate) enum Choice<'a> {
     Cluster(&'a Action),
     Call { client: usize, retry: bool, node: NodeId },
     Receive { client: usize },

@@ -8,10 +8,10 @@ use std::hash::Hash;
 
 /// A set of messages, in an order that depends only on its content.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Network<T = Envelope>(Vec<Sent<T>>);
+pub(crate) struct Network<T = Envelope>(Vec<Sent<T>>);
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Sent<T = Envelope> {
+pub(crate) struct Sent<T = Envelope> {
     pub envelope: Shared<T>,
     /// Whether the message has arrived since it was last sent. Then the next arrival is a
     /// duplicate.
@@ -19,12 +19,12 @@ pub struct Sent<T = Envelope> {
 }
 
 /// A message with a sender and a receiver.
-pub trait Addressed: PartialEq + Hash {
+pub(crate) trait Addressed: PartialEq + Hash {
     /// Returns the receiver and the sender.
     fn ends(&self) -> (u16, u16);
 }
 
-pub fn is_heartbeat(envelope: &Envelope) -> bool {
+pub(crate) fn is_heartbeat(envelope: &Envelope) -> bool {
     matches!(envelope.message, Message::HeartbeatRequest { .. } | Message::HeartbeatReply { .. })
 }
 
@@ -42,7 +42,7 @@ impl<T> Default for Network<T> {
 
 impl<T: Addressed> Network<T> {
     /// Puts a message in transit, unless the same one is in transit already.
-    pub fn send(&mut self, envelope: Shared<T>) {
+    pub(crate) fn send(&mut self, envelope: Shared<T>) {
         match self.find(&envelope) {
             Ok(at) => self.0[at].arrived = false,
             Err(at) => self.0.insert(at, Sent { envelope, arrived: false }),
@@ -50,32 +50,32 @@ impl<T: Addressed> Network<T> {
     }
 
     /// Marks a message as arrived, if the network has it.
-    pub fn arrive(&mut self, envelope: &Shared<T>) {
+    pub(crate) fn arrive(&mut self, envelope: &Shared<T>) {
         if let Ok(at) = self.find(envelope) {
             self.0[at].arrived = true;
         }
     }
 
-    pub fn forget_arrived(&mut self) {
+    pub(crate) fn forget_arrived(&mut self) {
         self.0.retain(|sent| !sent.arrived);
     }
 
     /// Returns all messages. Properties must use [`Network::in_transit`], because a search forgets the others.
-    pub fn iter(&self) -> impl Iterator<Item = &Sent<T>> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Sent<T>> {
         self.0.iter()
     }
 
-    pub fn is_in_transit(&self, envelope: &Shared<T>) -> bool {
+    pub(crate) fn is_in_transit(&self, envelope: &Shared<T>) -> bool {
         self.get(envelope).is_some_and(|sent| !sent.arrived)
     }
 
     /// Returns the messages that have not arrived since they were last sent.
-    pub fn in_transit(&self) -> impl Iterator<Item = &Shared<T>> {
+    pub(crate) fn in_transit(&self) -> impl Iterator<Item = &Shared<T>> {
         self.iter().filter(|sent| !sent.arrived).map(|sent| &sent.envelope)
     }
 
     /// Returns the entry of a message that was sent before.
-    pub fn get(&self, envelope: &Shared<T>) -> Option<&Sent<T>> {
+    pub(crate) fn get(&self, envelope: &Shared<T>) -> Option<&Sent<T>> {
         self.find(envelope).ok().map(|at| &self.0[at])
     }
 

@@ -21,7 +21,7 @@ use std::hash::{BuildHasherDefault, Hash};
 use std::sync::Arc;
 
 /// The reductions of one search, whose steps have results of type `T`. The default has none.
-pub struct Reductions<T> {
+pub(crate) struct Reductions<T> {
     cache: Option<Arc<Cache<T>>>,
     /// The hashes of the clusters whose fair phase has passed.
     passed: Option<Arc<DashSet<u64, BuildHasherDefault<WordHasher>>>>,
@@ -35,7 +35,7 @@ type Cache<T> = DashMap<(u64, u64), Arc<T>, BuildHasherDefault<WordHasher>>;
 const CACHED_STEPS_MAX: usize = 20_000;
 
 impl<T> Reductions<T> {
-    pub fn new(selection: Selection) -> Reductions<T> {
+    pub(crate) fn new(selection: Selection) -> Reductions<T> {
         Reductions {
             cache: selection.caches_steps.then(Arc::default),
             passed: selection.caches_steps.then(Arc::default),
@@ -44,7 +44,7 @@ impl<T> Reductions<T> {
     }
 
     /// Returns the result of `run`, which must depend only on `node` and `input`.
-    pub fn step<N: Hash>(
+    pub(crate) fn step<N: Hash>(
         &self,
         node: &Shared<N>,
         input: impl Hash,
@@ -65,7 +65,11 @@ impl<T> Reductions<T> {
     }
 
     /// Returns the failure that `check` finds, which must depend only on `cluster`.
-    pub fn failure<F>(&self, cluster: impl Hash, check: impl FnOnce() -> Option<F>) -> Option<F> {
+    pub(crate) fn failure<F>(
+        &self,
+        cluster: impl Hash,
+        check: impl FnOnce() -> Option<F>,
+    ) -> Option<F> {
         let Some(passed) = &self.passed else { return check() };
         let key = hash_of(&cluster);
         if passed.contains(&key) {
@@ -79,7 +83,7 @@ impl<T> Reductions<T> {
     }
 
     /// Removes the messages that can never arrive again.
-    pub fn forget_arrived<E: Addressed>(&self, network: &mut Network<E>, left: Budget) {
+    pub(crate) fn forget_arrived<E: Addressed>(&self, network: &mut Network<E>, left: Budget) {
         if self.forgets_arrived && left.duplicates == 0 {
             network.forget_arrived();
         }

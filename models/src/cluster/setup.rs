@@ -8,14 +8,14 @@ use quorate_core::protocol::{Envelope, NodeId};
 
 /// Fixed steps that run before a search, with a summary.
 #[derive(Clone, Copy)]
-pub struct Setup {
+pub(crate) struct Setup {
     pub summary: &'static str,
     pub moves: &'static [Move],
 }
 
 /// One step of a setup. The numbers identify nodes.
 #[derive(Clone, Copy)]
-pub enum Move {
+pub(crate) enum Move {
     Elect(u16),
     Propose(u16),
     /// A change to the next members.
@@ -32,7 +32,7 @@ pub enum Move {
 }
 
 /// No steps: the search starts with a new cluster.
-pub const NO_SETUP: Setup = Setup { summary: "", moves: &[] };
+pub(crate) const NO_SETUP: Setup = Setup { summary: "", moves: &[] };
 
 /// The entries of a setup are named from `x` on, so that they differ from the entries of the search.
 const FIRST_LETTER: u16 = 23;
@@ -43,7 +43,7 @@ const EXCHANGES_MAX: usize = 100;
 impl Setup {
     /// Returns the cluster after the setup, with no message in transit. With a changed core, a move may have no
     /// effect. The goals of the search then show whether the setup still serves its purpose.
-    pub fn after<M: Machine>(&self, mut world: World<M>, bounds: &Bounds) -> World<M> {
+    pub(crate) fn after<M: Machine>(&self, mut world: World<M>, bounds: &Bounds) -> World<M> {
         let fixed = &Bounds {
             elections: Elections::Free,
             budget: Budget::UNLIMITED,
@@ -79,7 +79,7 @@ impl Setup {
 
 impl<M: Machine> World<M> {
     /// Takes an action of a setup, unless a property is violated already.
-    pub fn take_fixed(&mut self, bounds: &Bounds, action: &Action) {
+    pub(crate) fn take_fixed(&mut self, bounds: &Bounds, action: &Action) {
         if self.broken.is_none()
             && let Some(next) = self.step(bounds, &Reductions::default(), action).next
         {
@@ -88,7 +88,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Delivers all messages, also the replies, until none has an effect.
-    pub fn settle(&mut self, bounds: &Bounds) {
+    pub(crate) fn settle(&mut self, bounds: &Bounds) {
         self.repeat_until_stable(|world| world.deliver(bounds, |_| true));
     }
 

@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 /// A value with its hash. A state differs from its successor in one node and a few messages. The
 /// two share everything else, and hashing a state reads only the stored hashes.
-pub struct Shared<T>(Arc<(u64, T)>);
+pub(crate) struct Shared<T>(Arc<(u64, T)>);
 
 impl<T: Hash> Shared<T> {
-    pub fn new(value: T) -> Shared<T> {
+    pub(crate) fn new(value: T) -> Shared<T> {
         Shared(Arc::new((hash_of(&value), value)))
     }
 
     /// The hash of the value, the same in every build.
-    pub fn hash_of(&self) -> u64 {
+    pub(crate) fn hash_of(&self) -> u64 {
         self.0.0
     }
 }

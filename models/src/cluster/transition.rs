@@ -8,7 +8,7 @@ use quorate_core::oracle::{self, Events, Violation};
 use quorate_core::protocol::{Answer, Body, Envelope, Input, NodeId, Request, Timer};
 
 /// What a node did in an action.
-pub struct Transition<M: Machine> {
+pub(crate) struct Transition<M: Machine> {
     /// The node afterwards. After a violation it is unchanged, because its new state may not be printable.
     pub node: Shared<Node<M>>,
     /// The messages that the network carries.
@@ -20,14 +20,14 @@ pub struct Transition<M: Machine> {
 }
 
 /// The key that clients read and write.
-pub const KEY: &[u8] = b"k";
+pub(crate) const KEY: &[u8] = b"k";
 
 /// The clients of [`Action::Propose`] and [`Action::Read`]. Only the oracle checks their replies.
 const WRITER: u64 = u64::MAX;
 const READER: u64 = u64::MAX - 1;
 
 /// Creates a node with an empty disk, whose start is durable.
-pub fn create<M: Machine>(bounds: &Bounds, id: NodeId) -> Result<Node<M>, Violation> {
+pub(super) fn create<M: Machine>(bounds: &Bounds, id: NodeId) -> Result<Node<M>, Violation> {
     let _watched = watchdog::Step::start();
     guarded(|| {
         let mut active = ActiveNode::new(Node::default(), Writes::AtOnce);
@@ -39,7 +39,7 @@ pub fn create<M: Machine>(bounds: &Bounds, id: NodeId) -> Result<Node<M>, Violat
 
 impl<M: Machine> Transition<M> {
     /// Takes an action. `letter`: the position of the name of the entry that it appends.
-    pub fn of(
+    pub(crate) fn of(
         node: &Shared<Node<M>>,
         bounds: &Bounds,
         action: &Action,
@@ -153,7 +153,7 @@ impl<M: Machine> ActiveNode<M> {
 }
 
 /// Returns a to z, then a1 to z1, and so on.
-pub fn entry_name(position: u16) -> String {
+pub(crate) fn entry_name(position: u16) -> String {
     let letter = char::from(b'a' + (position % 26) as u8);
     match position / 26 {
         0 => letter.to_string(),

@@ -5,14 +5,14 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The number of cores that this process may use.
-pub fn cores() -> usize {
+pub(super) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Runs `run` for `count` seeds starting at `first`, on `jobs` threads, and passes each result to
 /// `take`, in any order. Stops at the first failure, and returns the one with the lowest seed:
 /// seeds start in order, so all lower seeds have run. `unit`: the word for them in the progress bar.
-pub fn campaign<T: Send, E: Send>(
+pub(super) fn campaign<T: Send, E: Send>(
     (first, count): (u64, u64),
     unit: &'static str,
     jobs: usize,

@@ -23,7 +23,7 @@ use std::time::Duration;
 /// Search the states of a model.
 #[derive(Args)]
 #[command(after_long_help = CHECK_HELP)]
-pub struct Check {
+pub(crate) struct Check {
     /// A model from `models list`, `all` of them, or `walks` [default: walks, the smallest searches and the
     /// simulator, for about a processor minute].
     model: Option<String>,
@@ -80,7 +80,7 @@ demonstrate faults: they hold if they find the violation.";
 
 impl Check {
     /// Runs the checks and prints the results. Returns the exit code.
-    pub fn run(&self) -> Result<u8, String> {
+    pub(crate) fn run(&self) -> Result<u8, String> {
         if let Some(file) = &self.report {
             output::check_writable("--report", file)?;
         }

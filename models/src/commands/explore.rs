@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 /// Step through a model in a browser.
 #[derive(Args)]
-pub struct Explore {
+pub(crate) struct Explore {
     /// A model from `models list`. `paxos` is another name of `replication`, and `walks` is a
     /// cluster that runs, with lessons.
     model: String,
@@ -40,7 +40,7 @@ pub struct Explore {
 
 impl Explore {
     /// Serves the explorer until the process ends.
-    pub fn run(&self) -> Result<(), String> {
+    pub(crate) fn run(&self) -> Result<(), String> {
         let path: Option<PathArgument> = self.path.as_deref().map(str::parse).transpose()?;
         let (name, search) = if self.model == walk::NAME {
             (walk::NAME, self.walk(path.as_ref())?)

@@ -5,10 +5,10 @@ use crate::simulation::{self, Always, Run, needed_faults};
 use quorate_terminal::counted;
 
 /// The value of `--faults` that selects no fault.
-pub const NO_FAULTS: &str = "none";
+pub(super) const NO_FAULTS: &str = "none";
 
 /// A run with a violation, and the arguments of `models` that repeat it.
-pub struct FailedSeed {
+pub(super) struct FailedSeed {
     pub violation: String,
     pub arguments: String,
     /// The steps that lead to the violation, under their headings.
@@ -19,14 +19,14 @@ pub struct FailedSeed {
 
 impl FailedSeed {
     /// None unless the traced `run` has a violation.
-    pub fn of<T>(run: &Run<T>, arguments: String) -> Option<FailedSeed> {
+    pub(super) fn of<T>(run: &Run<T>, arguments: String) -> Option<FailedSeed> {
         let violation = run.result.as_ref().err()?.clone();
         Some(FailedSeed { violation, arguments, explanation: run.explanation(), removal: None })
     }
 
     /// Removes faults from a failing seed for as long as it has any violation. Also returns the
     /// traced run. `arguments`: those that repeat the whole seed.
-    pub fn shrunk(
+    pub(super) fn shrunk(
         seed: u64,
         always: Always,
         mut arguments: String,
@@ -49,11 +49,11 @@ impl FailedSeed {
         (FailedSeed { removal, ..failed }, traced)
     }
 
-    pub fn command(&self) -> String {
+    pub(super) fn command(&self) -> String {
         format!("{} {}", output::program(), self.arguments)
     }
 
-    pub fn print(&self) {
+    pub(super) fn print(&self) {
         println!("violation: {}", self.violation);
         if let Some(removal) = &self.removal {
             println!("{removal}");
@@ -67,7 +67,7 @@ impl FailedSeed {
 }
 
 /// The option that selects these faults, after a space.
-pub fn faults_option(numbers: &[usize]) -> String {
+pub(super) fn faults_option(numbers: &[usize]) -> String {
     let list = Vec::from_iter(numbers.iter().map(usize::to_string)).join(",");
     format!(" --faults {}", if numbers.is_empty() { NO_FAULTS } else { &list })
 }

@@ -5,17 +5,17 @@ mod campaign;
 mod check;
 mod explore;
 mod failed_seed;
-pub mod output;
+pub(crate) mod output;
 mod quick;
 mod report;
 mod scenario;
 mod searched;
 mod simulate;
 
-pub use check::Check;
-pub use explore::Explore;
-pub use scenario::Scenarios;
-pub use simulate::Simulate;
+pub(crate) use check::Check;
+pub(crate) use explore::Explore;
+pub(crate) use scenario::Scenarios;
+pub(crate) use simulate::Simulate;
 
 use crate::models::MODELS;
 use crate::models::overrides::Overrides;
@@ -26,7 +26,7 @@ use crate::search::{Search, Size};
 const MEMORY_MIB: u64 = 4096;
 
 /// Prints the models and their searches.
-pub fn list() {
+pub(crate) fn list() {
     for entry in &MODELS {
         println!("{:<12} {}", entry.name, entry.proves);
         for Search { bounds, size, states, .. } in entry.searches(&Overrides::default()) {

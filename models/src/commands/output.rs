@@ -6,24 +6,24 @@ use std::io;
 use std::path::Path;
 
 /// The exit code if all checks ran to their end, without a violation.
-pub const HOLDS: u8 = 0;
+pub(crate) const HOLDS: u8 = 0;
 /// The exit code if a property is violated, or if a built-in check has lost a goal.
-pub const VIOLATED: u8 = 1;
+pub(crate) const VIOLATED: u8 = 1;
 /// The exit code if a limit stopped a search, or the user's bounds exclude a goal.
-pub const INCOMPLETE: u8 = 2;
+pub(crate) const INCOMPLETE: u8 = 2;
 
 /// The exit code of several checks. A violation outranks a limit, which outranks success.
-pub fn worst(codes: impl IntoIterator<Item = u8>) -> u8 {
+pub(crate) fn worst(codes: impl IntoIterator<Item = u8>) -> u8 {
     codes.into_iter().max_by_key(|code| (*code == VIOLATED, *code)).unwrap_or(HOLDS)
 }
 
 /// This program as the user has called it, so that a printed command runs the same build.
-pub fn program() -> String {
+pub(crate) fn program() -> String {
     quoted(&std::env::args_os().next().unwrap_or("models".into()).to_string_lossy())
 }
 
 /// Fails if the file of `option` cannot be written, before a long run. Changes no file.
-pub fn check_writable(option: &str, file: &Path) -> Result<(), String> {
+pub(crate) fn check_writable(option: &str, file: &Path) -> Result<(), String> {
     let tried = match File::create_new(file) {
         Ok(_) => fs::remove_file(file),
         Err(_) => File::options().append(true).open(file).map(drop),
@@ -32,7 +32,7 @@ pub fn check_writable(option: &str, file: &Path) -> Result<(), String> {
 }
 
 /// Writes the file of `option`.
-pub fn write(option: &str, file: &Path, content: &str) -> Result<(), String> {
+pub(crate) fn write(option: &str, file: &Path, content: &str) -> Result<(), String> {
     fs::write(file, content).map_err(|error| not_writable(option, file, &error))
 }
 

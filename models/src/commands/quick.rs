@@ -36,7 +36,7 @@ const WALKS_PER_ROUND_ALONE: u64 = 640;
 const STATES_LIMIT: usize = 1_500_000;
 
 /// A run of the quick checks.
-pub struct Quick {
+pub(super) struct Quick {
     seed: u64,
     limits: Limits,
     is_json: bool,
@@ -65,7 +65,7 @@ enum Failure {
 
 impl Quick {
     /// `seed`: that of the first walk, and the lowest of a simulation.
-    pub fn start(seed: u64, limits: Limits, is_json: bool) -> Quick {
+    pub(super) fn start(seed: u64, limits: Limits, is_json: bool) -> Quick {
         if env!("OPT_LEVEL") == "0" {
             eprintln!(
                 "this build is not optimised, so the check takes many minutes; build with --profile models"
@@ -88,7 +88,7 @@ impl Quick {
     }
 
     /// Runs all kinds of checks, and prints the result. Returns the exit code, and the sections of a report.
-    pub fn check_all(mut self) -> (u8, Vec<Section>) {
+    pub(super) fn check_all(mut self) -> (u8, Vec<Section>) {
         let mut searches =
             searches_by_size().into_iter().map(|(model, search)| Job::Search(model, search));
         let mut simulations = simulation::seeds_in_turn(self.seed).map(Job::Simulation);
@@ -103,7 +103,7 @@ impl Quick {
     }
 
     /// As [`Quick::check_all`], but runs only walks: for about `time`, or else a fixed number.
-    pub fn check_walks(mut self, time: Option<Duration>) -> (u8, Vec<Section>) {
+    pub(super) fn check_walks(mut self, time: Option<Duration>) -> (u8, Vec<Section>) {
         let started = Instant::now();
         let mut rounds =
             (0..).take_while(|round| time.map_or(*round < ROUNDS, |time| started.elapsed() < time));

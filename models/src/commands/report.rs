@@ -5,7 +5,7 @@ use crate::simulation::{Case, Fault, Tally};
 use std::time::Duration;
 
 /// Prints the amount of simulated work in one line.
-pub fn summary(tally: &Tally, took: Duration, jobs: usize) {
+pub(super) fn summary(tally: &Tally, took: Duration, jobs: usize) {
     let (seconds, virtual_s) = (took.as_secs_f64(), tally.virtual_us / 1_000_000);
     let (events, rate) = (grouped(tally.events), tally.events as f64 / seconds / jobs as f64);
     let (rate, decided) = (grouped(rate as u64), grouped(tally.decided));
@@ -16,7 +16,7 @@ pub fn summary(tally: &Tally, took: Duration, jobs: usize) {
 }
 
 /// Prints the counts of all runs. They show which faults a clean verdict covers.
-pub fn table(tally: &Tally, took: Duration, jobs: usize) {
+pub(super) fn table(tally: &Tally, took: Duration, jobs: usize) {
     let seconds = took.as_secs_f64();
     let rate = tally.events as f64 / seconds / jobs as f64;
     let row = |name: &str, value: String| println!("  {name:<34}{value:>16}");
@@ -70,7 +70,7 @@ pub fn table(tally: &Tally, took: Duration, jobs: usize) {
 }
 
 /// Prints the distribution of recovery times, in election timeouts.
-pub fn distribution(recoveries: &[f64], leader_changes: &[u64]) {
+pub(super) fn distribution(recoveries: &[f64], leader_changes: &[u64]) {
     const STEP: f64 = 0.25;
     let mut sorted = recoveries.to_vec();
     sorted.sort_by(f64::total_cmp);

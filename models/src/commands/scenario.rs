@@ -15,7 +15,7 @@ use tempfile::NamedTempFile;
 
 #[derive(Args)]
 #[command(after_long_help = help())]
-pub struct Scenarios {
+pub(crate) struct Scenarios {
     /// The files of the scenarios.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
@@ -29,7 +29,7 @@ pub struct Scenarios {
 
 impl Scenarios {
     /// Runs the scenarios, and prints those that fail. Returns the exit code.
-    pub fn run(&self) -> Result<u8, String> {
+    pub(crate) fn run(&self) -> Result<u8, String> {
         let all = self.files.iter().map(|file| Ok((file, read(file)?)));
         let all: Vec<_> = all.collect::<Result<_, String>>()?;
 
@@ -62,7 +62,7 @@ impl Scenarios {
 }
 
 /// Returns the text of a file, and its scenario. The error is one line.
-pub fn read(file: &Path) -> Result<(String, Scenario), String> {
+pub(super) fn read(file: &Path) -> Result<(String, Scenario), String> {
     let name = name(file);
     let mut bytes = Vec::new();
     let read = File::open(file)

@@ -10,7 +10,7 @@ use crate::search::counterexample::Counterexample;
 use quorate_terminal::{counted, quoted};
 use serde_json::json;
 
-pub struct Searched {
+pub(super) struct Searched {
     pub section: Section,
     pub report: Report,
     /// The exit code of this search alone.
@@ -21,7 +21,7 @@ pub struct Searched {
 
 impl Searched {
     /// Runs a search of `model`. `overrides`: those with which it was created.
-    pub fn run(
+    pub(super) fn run(
         model: &'static str,
         search: &Search,
         overrides: &Overrides,
@@ -40,7 +40,7 @@ impl Searched {
         Searched { section, report, code, explore }
     }
 
-    pub fn json(&self) -> serde_json::Value {
+    pub(super) fn json(&self) -> serde_json::Value {
         let violations = self
             .report
             .violations
@@ -55,7 +55,7 @@ impl Searched {
         })
     }
 
-    pub fn print(&self) {
+    pub(super) fn print(&self) {
         let Searched { report, section: Section { verdict, .. }, .. } = self;
         let states = grouped(report.states as u64);
         if !report.violations.is_empty() {
@@ -91,7 +91,7 @@ impl Searched {
 }
 
 /// `command`: the one that opens it in the explorer.
-pub fn print_counterexample(counterexample: &Counterexample, command: &str) {
+pub(super) fn print_counterexample(counterexample: &Counterexample, command: &str) {
     println!("  VIOLATED: {}", counterexample.property);
     if let Some(meaning) = quorate_core::oracle::meaning(counterexample.property) {
         println!("  {meaning}");
@@ -108,7 +108,10 @@ pub fn print_counterexample(counterexample: &Counterexample, command: &str) {
     println!("    {command}");
 }
 
-pub fn counterexample_json(counterexample: &Counterexample, command: &str) -> serde_json::Value {
+pub(super) fn counterexample_json(
+    counterexample: &Counterexample,
+    command: &str,
+) -> serde_json::Value {
     let Counterexample { property, detail, length, steps, blame, .. } = counterexample;
     json!({ "property": property, "detail": detail, "length": length, "steps": steps, "blame": blame, "command": command })
 }

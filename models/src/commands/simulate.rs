@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 #[derive(Args)]
-pub struct Simulate {
+pub(crate) struct Simulate {
     /// Number of seeds [default: 1000, or 1 with --seed].
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=SEED_MAX))]
     seeds: Option<u64>,
@@ -53,19 +53,19 @@ pub struct Simulate {
 struct FaultNumbers(Vec<usize>);
 
 /// The highest first seed and the highest count of seeds, so that no seed exceeds 2^64.
-pub const SEED_MAX: u64 = 1 << 62;
+pub(super) const SEED_MAX: u64 = 1 << 62;
 
 /// The longest acceptable recovery from a partial partition, in election timeouts.
 const RECOVERY_TIMEOUTS_MAX: f64 = 4.0;
 
 /// The arguments of `models` that repeat a seed. `options`: further ones, each after a space.
-pub fn replay_arguments(options: &str, seed: u64) -> String {
+pub(super) fn replay_arguments(options: &str, seed: u64) -> String {
     format!("simulate{options} --seed {seed}")
 }
 
 impl Simulate {
     /// Runs the seeds and prints the results. Returns the exit code.
-    pub fn run(&self) -> Result<u8, String> {
+    pub(crate) fn run(&self) -> Result<u8, String> {
         if let Some(file) = &self.trace {
             output::check_writable("--trace", file)?;
         }

@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use tiny_http::{Header, Request, Response};
 
-pub struct Reply {
+pub(super) struct Reply {
     status: u16,
     content_type: &'static str,
     body: Vec<u8>,
@@ -17,16 +17,16 @@ const HTML: &str = "text/html";
 const SCRIPT: &str = "text/javascript";
 
 impl Reply {
-    pub fn page(html: &str) -> Reply {
+    pub(super) fn page(html: &str) -> Reply {
         Reply { status: 200, content_type: HTML, body: html.into() }
     }
 
-    pub fn script(text: &str) -> Reply {
+    pub(super) fn script(text: &str) -> Reply {
         Reply { status: 200, content_type: SCRIPT, body: text.into() }
     }
 
     /// The value, or the error as a string.
-    pub fn json(result: Result<impl Serialize, String>) -> Reply {
+    pub(super) fn json(result: Result<impl Serialize, String>) -> Reply {
         let (status, body) = match result {
             Ok(value) => (200, serde_json::to_vec(&value).expect("all keys are strings")),
             Err(cause) => (404, json!(cause).to_string().into()),
@@ -35,13 +35,13 @@ impl Reply {
     }
 
     /// Changes the body, if that is JSON.
-    pub fn map_json(self, change: impl FnOnce(&mut Value)) -> Reply {
+    pub(super) fn map_json(self, change: impl FnOnce(&mut Value)) -> Reply {
         let Ok(mut value) = serde_json::from_slice(&self.body) else { return self };
         change(&mut value);
         Reply { body: value.to_string().into(), ..self }
     }
 
-    pub fn send(self, request: Request) -> io::Result<()> {
+    pub(super) fn send(self, request: Request) -> io::Result<()> {
         let content_type = format!("{}; charset=utf-8", self.content_type);
         let header = Header::from_bytes("Content-Type", content_type).expect("ASCII");
         request.respond(
@@ -51,7 +51,7 @@ impl Reply {
 }
 
 /// Reads the text of a request. The error is one line.
-pub fn body(request: &mut Request, bytes_max: usize) -> Result<String, String> {
+pub(super) fn body(request: &mut Request, bytes_max: usize) -> Result<String, String> {
     let mut bytes = Vec::new();
     let read = request.as_reader().take(bytes_max as u64 + 1).read_to_end(&mut bytes);
     read.map_err(|error| format!("the request is incomplete: {error}; try again"))?;
@@ -63,7 +63,7 @@ pub fn body(request: &mut Request, bytes_max: usize) -> Result<String, String> {
 }
 
 /// Gets a path from the server at `inner`.
-pub fn ask(inner: SocketAddr, path: &str) -> Reply {
+pub(super) fn ask(inner: SocketAddr, path: &str) -> Reply {
     let content_type = match path.rsplit('.').next() {
         Some("/") => HTML,
         Some("css") => "text/css",

@@ -16,8 +16,8 @@
 //! states*, or on *Run to completion* on stateright's page.
 
 mod http;
-pub mod pages;
-pub mod play;
+pub(crate) mod pages;
+pub(crate) mod play;
 mod result;
 mod stateright_page;
 
@@ -44,7 +44,7 @@ use tiny_http::{Method, Request, Server};
 const WITH_BUG: &str = "/bug";
 
 /// What the first page shows.
-pub enum Start {
+pub(crate) enum Start {
     /// The steps of the model, at the end of a saved path if there is one. It is then not searched.
     Steps(Option<Reopened>),
     /// The cluster of this scenario.
@@ -66,7 +66,7 @@ struct Explorer<'a> {
 }
 
 /// Serves the explorer of a search until the process ends. The error is one line.
-pub fn serve(
+pub(crate) fn serve(
     name: &str,
     search: &Search,
     start: Start,

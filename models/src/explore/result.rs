@@ -8,7 +8,7 @@ use serde::Serialize;
 use std::fmt;
 
 #[derive(Serialize)]
-pub struct SearchResult {
+pub(super) struct SearchResult {
     pub status: Status,
     pub headline: String,
     /// Whether all states were visited.
@@ -23,7 +23,7 @@ pub struct SearchResult {
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Status {
+pub(super) enum Status {
     NotStarted,
     /// The model has no bounds, so it cannot be searched.
     Unbounded,
@@ -35,14 +35,14 @@ pub enum Status {
 
 /// The size of the search so far.
 #[derive(Default, Serialize)]
-pub struct Counts {
+pub(super) struct Counts {
     pub states: usize,
     pub transitions: usize,
     pub depth: usize,
 }
 
 #[derive(Serialize)]
-pub struct Property {
+pub(super) struct Property {
     pub name: &'static str,
     status: Status,
     word: &'static str,
@@ -52,7 +52,7 @@ pub struct Property {
 
 impl SearchResult {
     /// `states`: the number of states of the model, if it is known.
-    pub fn not_started(states: Option<usize>) -> SearchResult {
+    pub(super) fn not_started(states: Option<usize>) -> SearchResult {
         let size =
             states.map_or(String::from("an unknown number of"), |states| grouped(states as u64));
         SearchResult::pending(
@@ -61,13 +61,13 @@ impl SearchResult {
         )
     }
 
-    pub fn unbounded() -> SearchResult {
+    pub(super) fn unbounded() -> SearchResult {
         let headline =
             "free play: each step is checked against all invariants, but a path is not a proof";
         SearchResult::pending(Status::Unbounded, headline.to_owned())
     }
 
-    pub fn searching(progress: &Progress, all: Option<usize>) -> SearchResult {
+    pub(super) fn searching(progress: &Progress, all: Option<usize>) -> SearchResult {
         let Progress { states, transitions, depth, .. } = *progress;
         // A changed protocol may have more states than were recorded.
         let all = all
@@ -80,12 +80,12 @@ impl SearchResult {
     }
 
     /// The result for a counterexample that was found earlier.
-    pub fn opened(counterexample: Counterexample) -> SearchResult {
+    pub(super) fn opened(counterexample: Counterexample) -> SearchResult {
         let pending = SearchResult::pending(Status::Violated, violation_headline(&counterexample));
         SearchResult { violation: Some(counterexample), ..pending }
     }
 
-    pub fn of(mut report: Report) -> SearchResult {
+    pub(super) fn of(mut report: Report) -> SearchResult {
         if !report.violations.is_empty() {
             // The search has stopped there, so it shows nothing about the other properties.
             report.properties =

@@ -9,7 +9,7 @@ use crate::search::Search;
 use serde_json::{Value, json};
 
 /// The reply to `/.status`.
-pub fn status(search: &Search, result: &SearchResult) -> Value {
+pub(super) fn status(search: &Search, result: &SearchResult) -> Value {
     let progress = match result.status {
         Status::NotStarted => "not searched yet; click Run to completion",
         Status::Unbounded => "this model has no bounds, so it cannot be searched",
@@ -27,7 +27,7 @@ pub fn status(search: &Search, result: &SearchResult) -> Value {
 }
 
 /// Each property as its expectation, its name, and the address of its discovery.
-pub fn properties(search: &Search, result: &SearchResult) -> Value {
+pub(super) fn properties(search: &Search, result: &SearchResult) -> Value {
     if let Some(violation) = &result.violation {
         return json!([["Always", violation.property, violation.address]]);
     }
@@ -41,7 +41,7 @@ pub fn properties(search: &Search, result: &SearchResult) -> Value {
 
 /// Replaces the properties in a reply to `/.states`. The page takes each one without a discovery
 /// for true, so only those with one stay.
-pub fn set_properties(states: &mut Value, properties: &Value) {
+pub(super) fn set_properties(states: &mut Value, properties: &Value) {
     let all = properties.as_array().into_iter().flatten();
     let discovered: Value = all.filter(|property| !property[2].is_null()).cloned().collect();
     for state in states.as_array_mut().into_iter().flatten() {

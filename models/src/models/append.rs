@@ -18,11 +18,11 @@ use std::fmt;
 
 /// A property of a search, in addition to the invariants. Most state what must be reachable,
 /// because a search that never reaches it proves nothing.
-pub type ModelProperty = Property<AppendModel>;
+pub(crate) type ModelProperty = Property<AppendModel>;
 
 /// The model: a cluster whose clients append letters to its log.
 #[derive(Clone)]
-pub struct AppendModel {
+pub(crate) struct AppendModel {
     pub bounds: Bounds,
     /// Fixed steps that run before the search starts.
     pub setup: Setup,
@@ -34,7 +34,7 @@ pub struct AppendModel {
 
 impl AppendModel {
     /// Creates a model without a setup and without goals.
-    pub fn new(bounds: Bounds) -> AppendModel {
+    pub(crate) fn new(bounds: Bounds) -> AppendModel {
         AppendModel {
             bounds,
             setup: NO_SETUP,
@@ -155,7 +155,7 @@ impl WalkedModel for AppendModel {
 }
 
 /// Creates a search that starts with a new cluster.
-pub fn search(
+pub(crate) fn search(
     overrides: &Overrides,
     size: Size,
     bounds: Bounds,
@@ -165,7 +165,7 @@ pub fn search(
 }
 
 /// Creates a search that starts after `setup`.
-pub fn search_after(
+pub(crate) fn search_after(
     setup: Setup,
     overrides: &Overrides,
     size: Size,

@@ -149,7 +149,7 @@ fn troubled() -> Vec<ModelProperty> {
     })]
 }
 
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(super) fn searches(overrides: &Overrides) -> Vec<Search> {
     let bounds = |nodes, links: &[(u16, u16)], heartbeats, duplicates| Bounds {
         nodes,
         candidates: (1..=nodes).collect(),

@@ -3,21 +3,21 @@
 //! states; the others are bounds and goals for the model in `append.rs`. A model does not know whether it is
 //! searched, walked or explored.
 
-pub mod append;
-pub mod course;
+pub(crate) mod append;
+pub(crate) mod course;
 mod election;
-pub mod overrides;
+pub(crate) mod overrides;
 mod recovery;
 mod replication;
 mod roster;
 mod snapshot;
-pub mod store;
+pub(crate) mod store;
 
 use crate::search::Search;
 use overrides::Overrides;
 
 /// A model and its searches.
-pub struct Entry {
+pub(crate) struct Entry {
     pub name: &'static str,
     /// The statement that the model proves, in one line.
     pub proves: &'static str,
@@ -33,7 +33,7 @@ const ROSTERS: &str = "its rosters name the nodes";
 const PROCESSES: &str = "it always has three processes, and elects them without heartbeats";
 
 /// All models, in the order in which to read them.
-pub const MODELS: [Entry; 7] = [
+pub(crate) const MODELS: [Entry; 7] = [
     Entry {
         name: "election",
         proves: "on full, chained and hub topologies, only nodes that reach a quorum are elected",
@@ -83,7 +83,7 @@ pub const MODELS: [Entry; 7] = [
 const COUNTS: &str = include_str!("../../tests/models/counts.tsv");
 
 /// Returns the model with this name, or all, if they support the overrides. The error is one line.
-pub fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>, String> {
+pub(crate) fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>, String> {
     let name = if name == "paxos" { "replication" } else { name };
     let entries: Vec<&Entry> =
         MODELS.iter().filter(|entry| name == "all" || name == entry.name).collect();
@@ -103,7 +103,7 @@ pub fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>,
 
 impl Entry {
     /// Returns the searches with `overrides`, without duplicates. Leaves out those that need other nodes.
-    pub fn searches(&self, overrides: &Overrides) -> Vec<Search> {
+    pub(crate) fn searches(&self, overrides: &Overrides) -> Vec<Search> {
         let mut searches: Vec<Search> = Vec::new();
         for search in (self.searches)(overrides) {
             if search.needs_own_nodes && overrides.nodes.is_some() {

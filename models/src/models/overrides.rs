@@ -5,7 +5,7 @@ use crate::cluster::{Bounds, Budget};
 
 /// Bounds from the command line. A model rejects those that it does not support.
 #[derive(clap::Args, Clone, PartialEq, Default, Debug)]
-pub struct Overrides {
+pub(crate) struct Overrides {
     /// Number of nodes.
     #[arg(long, value_parser = clap::value_parser!(u16).range(2..=7), help_heading = BOUNDS)]
     pub nodes: Option<u16>,
@@ -33,12 +33,12 @@ const BOUNDS: &str = "Bounds";
 
 impl Overrides {
     /// Whether no bound is set.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         *self == Overrides::default()
     }
 
     /// The options that are set, as on a command line, each after a space.
-    pub fn arguments(&self) -> String {
+    pub(crate) fn arguments(&self) -> String {
         let counts = [
             ("--elections", self.elections),
             ("--entries", self.entries),
@@ -55,7 +55,11 @@ impl Overrides {
 
     /// Checks that `model`, which does not support the options in `unsupported`, supports all
     /// bounds that are set. The error is one line.
-    pub fn check_support(&self, model: &str, unsupported: &[(&str, &str)]) -> Result<(), String> {
+    pub(crate) fn check_support(
+        &self,
+        model: &str,
+        unsupported: &[(&str, &str)],
+    ) -> Result<(), String> {
         if !self.bug.is_empty() && model != "course" {
             return Err(format!(
                 "`{model}` does not support --bug: only `course` has bugs to switch on"
@@ -76,7 +80,7 @@ impl Overrides {
     }
 
     /// Returns the bounds of a search, changed by the options that are set.
-    pub fn apply(&self, mut bounds: Bounds) -> Bounds {
+    pub(crate) fn apply(&self, mut bounds: Bounds) -> Bounds {
         if let Some(nodes) = self.nodes {
             bounds.added_nodes = nodes.saturating_sub(bounds.nodes);
             bounds.nodes = nodes;
@@ -88,7 +92,7 @@ impl Overrides {
 
     /// Returns the budget of a search, changed by the options that are set. `own`: the budget
     /// without these options.
-    pub fn budget(&self, own: Budget) -> Budget {
+    pub(crate) fn budget(&self, own: Budget) -> Budget {
         Budget {
             elections: self.elections.map_or(own.elections, u16::from),
             entries: self.entries.map_or(own.entries, u16::from),

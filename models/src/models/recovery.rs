@@ -57,7 +57,7 @@ fn crashes() -> Vec<ModelProperty> {
     all
 }
 
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(super) fn searches(overrides: &Overrides) -> Vec<Search> {
     let bounds = |elections, entries, crashes, candidates: &[u16]| {
         let budget = Budget { elections, entries, crashes, ..Budget::default() };
         let candidates = candidates.to_vec();

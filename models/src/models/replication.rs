@@ -12,7 +12,7 @@ use crate::search::{Search, Size};
 use quorate_core::protocol::{Index, Message};
 
 /// Reachability goals of every search that decides entries.
-pub fn reachable() -> Vec<ModelProperty> {
+pub(super) fn reachable() -> Vec<ModelProperty> {
     vec![
         ModelProperty::sometimes("a leader completes its prepare phase", |_, world| {
             world.replicas().any(|replica| replica.status().leads.is_some())
@@ -37,7 +37,7 @@ fn gaps() -> Vec<ModelProperty> {
 }
 
 /// Reachability goals of searches with several leaderships.
-pub fn rivals() -> Vec<ModelProperty> {
+pub(super) fn rivals() -> Vec<ModelProperty> {
     let mut all = reachable();
     all.extend([
         ModelProperty::sometimes("two replicas lead at once", |_, world| {
@@ -138,7 +138,7 @@ fn in_pieces() -> Vec<ModelProperty> {
     all
 }
 
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(super) fn searches(overrides: &Overrides) -> Vec<Search> {
     let bounds = |elections, entries, duplicates| {
         Bounds::new(Budget { elections, entries, duplicates, ..Budget::default() })
     };

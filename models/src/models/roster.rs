@@ -134,7 +134,7 @@ fn handed_on() -> Vec<ModelProperty> {
 }
 
 /// The searches of this model.
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(super) fn searches(overrides: &Overrides) -> Vec<Search> {
     let choices = Budget { changes: 1, ..Budget::default() };
     let bounds = |elections, entries| Bounds {
         nodes: 4,

@@ -129,7 +129,7 @@ fn crashes() -> Vec<ModelProperty> {
     all
 }
 
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(super) fn searches(overrides: &Overrides) -> Vec<Search> {
     let bounds = |entries, duplicates, message_bytes| {
         let budget = Budget { elections: 1, entries, duplicates, ..Budget::default() };
         let bounds = Bounds::new(budget);

@@ -13,7 +13,7 @@ use quorate_core::protocol::{NodeId, Roster};
 use std::mem;
 
 /// A scenario that has run.
-pub struct Traced {
+pub(crate) struct Traced {
     /// Its lines with the actual traces. After a failure, the later lines have none.
     pub text: String,
     pub failure: Option<Failed>,
@@ -22,7 +22,7 @@ pub struct Traced {
 }
 
 /// The reason why a scenario has failed at a line. The text may have several lines.
-pub struct Failed {
+pub(crate) struct Failed {
     pub line_number: usize,
     pub text: String,
 }
@@ -31,7 +31,7 @@ pub struct Failed {
 const SHOWN_LINES_MAX: usize = 40;
 
 /// Runs all steps, or those up to a failure.
-pub fn trace(scenario: &Scenario) -> Traced {
+pub(crate) fn trace(scenario: &Scenario) -> Traced {
     let mut traced = Traced { text: String::new(), failure: None, cluster: None };
     let mut done = 0;
     for line in scenario.lines() {
@@ -63,7 +63,7 @@ pub fn trace(scenario: &Scenario) -> Traced {
 
 /// Runs a scenario and its end. Returns it with the actual traces. `awaits_silence`: whether the
 /// nodes must then send nothing but heartbeats.
-pub fn run(scenario: &Scenario, awaits_silence: bool) -> Result<String, Failed> {
+pub(crate) fn run(scenario: &Scenario, awaits_silence: bool) -> Result<String, Failed> {
     let Traced { text, failure, cluster } = trace(scenario);
     if let Some(failure) = failure {
         return Err(failure);
@@ -80,7 +80,7 @@ pub fn run(scenario: &Scenario, awaits_silence: bool) -> Result<String, Failed> 
 }
 
 /// Returns the first difference between the traces of two texts, with the command above it.
-pub fn difference(expected: &str, actual: &str) -> Option<Failed> {
+pub(crate) fn difference(expected: &str, actual: &str) -> Option<Failed> {
     let normal = |line: &str| {
         if is_trace(line) { format!("{INDENT}{}", line.trim_start()) } else { line.to_owned() }
     };

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// All clients by number, as in `c1`.
 #[derive(Clone, Default)]
-pub struct Clients {
+pub(crate) struct Clients {
     clients: BTreeMap<u64, Client>,
     /// All requests so far. The position of each is its number for the replica.
     pub asked: Vec<Asked>,
@@ -31,7 +31,7 @@ struct Client {
 
 /// A request of a client.
 #[derive(Clone)]
-pub struct Asked {
+pub(crate) struct Asked {
     pub client: u64,
     pub node: NodeId,
     /// The number of a write in its session; none for a read.
@@ -44,7 +44,7 @@ pub struct Asked {
 
 /// What has become of a request. The node in a refusal is the one that the client should ask.
 #[derive(Clone, PartialEq)]
-pub enum Fate {
+pub(crate) enum Fate {
     Waiting,
     Replied(Reply),
     NodeWasDown,
@@ -60,7 +60,12 @@ pub enum Fate {
 
 impl Clients {
     /// Records a request to `node`. Returns its position in `asked`.
-    pub fn ask(&mut self, id: u64, node: NodeId, request: &Request) -> Result<usize, Failure> {
+    pub(crate) fn ask(
+        &mut self,
+        id: u64,
+        node: NodeId,
+        request: &Request,
+    ) -> Result<usize, Failure> {
         let client = self.clients.entry(id).or_default();
         let (number, (bytes, text)) = match request {
             Request::Get { key } => (None, (key.clone().into_bytes(), format!("get {key}"))),
@@ -88,7 +93,7 @@ impl Clients {
     }
 
     /// Records what has become of the request at `position`, and returns that request.
-    pub fn finish(&mut self, position: usize, fate: Fate) -> Asked {
+    pub(crate) fn finish(&mut self, position: usize, fate: Fate) -> Asked {
         let asked = &mut self.asked[position];
         let client = self.clients.entry(asked.client).or_default();
         match (&fate, asked.number) {
@@ -102,7 +107,7 @@ impl Clients {
     }
 
     /// Ends the requests that wait at a node.
-    pub fn note_crash(&mut self, node: NodeId) {
+    pub(crate) fn note_crash(&mut self, node: NodeId) {
         for asked in &mut self.asked {
             if asked.node == node && asked.fate == Fate::Waiting {
                 asked.fate = Fate::NodeCrashed;
@@ -111,7 +116,7 @@ impl Clients {
     }
 
     /// The first client that has not lost its session, and whether it has opened one.
-    pub fn writer(&self) -> (u64, bool) {
+    pub(crate) fn writer(&self) -> (u64, bool) {
         let is_usable =
             |id: &u64| self.clients.get(id).is_none_or(|client| !client.has_lost_session);
         let id = (1..).find(is_usable).expect("the clients are finite");
@@ -119,7 +124,7 @@ impl Clients {
     }
 
     /// The number of writes of all sessions so far.
-    pub fn write_count(&self) -> u64 {
+    pub(crate) fn write_count(&self) -> u64 {
         self.clients.values().map(|client| client.number).sum()
     }
 }
@@ -149,12 +154,12 @@ impl Client {
 }
 
 impl Asked {
-    pub fn body(&self) -> Body<'_> {
+    pub(crate) fn body(&self) -> Body<'_> {
         if self.number.is_some() { Body::Write(&self.bytes) } else { Body::Read(&self.bytes) }
     }
 
     /// The reply as a line of a trace; none while there is no news.
-    pub fn trace_line(&self) -> Option<String> {
+    pub(crate) fn trace_line(&self) -> Option<String> {
         let Asked { client, node, text, .. } = self;
         let outcome = match &self.fate {
             Fate::Waiting | Fate::NodeCrashed => return None,

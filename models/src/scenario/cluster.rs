@@ -20,7 +20,7 @@ use std::{fmt, mem};
 
 /// The node `n1` is `nodes[0]`.
 #[derive(Clone)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub nodes: Vec<ScenarioNode>,
     pub network: Network,
     pub clients: Clients,
@@ -36,7 +36,7 @@ pub struct Cluster {
 }
 
 /// Why a command fails.
-pub enum Failure {
+pub(crate) enum Failure {
     /// The protocol breaks an invariant.
     Violated(Violation),
     /// The cluster does not do what the command expects. The text may have several lines.
@@ -56,7 +56,7 @@ const COMPARISONS_PER_STEP: u64 = 4_000;
 
 impl Cluster {
     /// Creates the founders and the spare nodes, with empty disks.
-    pub fn create(options: &Options) -> Result<Cluster, Failure> {
+    pub(crate) fn create(options: &Options) -> Result<Cluster, Failure> {
         let founders = Members::new((1..=options.founders).map(NodeId));
         let default = Limits::default();
         let limits =
@@ -77,11 +77,11 @@ impl Cluster {
         Ok(cluster)
     }
 
-    pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.nodes.len() as u16).map(NodeId)
     }
 
-    pub fn node(&self, id: NodeId) -> &ScenarioNode {
+    pub(crate) fn node(&self, id: NodeId) -> &ScenarioNode {
         &self.nodes[usize::from(id.0) - 1]
     }
 
@@ -90,13 +90,13 @@ impl Cluster {
     }
 
     /// The latest roster that a running node has entered; none if all are down.
-    pub fn roster(&self) -> Option<Roster> {
+    pub(crate) fn roster(&self) -> Option<Roster> {
         self.replicas().map(Replica::roster).max_by_key(|roster| roster.number)
     }
 
     /// Whether exactly one node leads, all entries are decided, and all members that take steps
     /// have the same state.
-    pub fn agrees(&self) -> bool {
+    pub(crate) fn agrees(&self) -> bool {
         let Some(Roster { members, .. }) = self.roster() else { return false };
         let is_member = |replica: &&Replica<Store>| {
             let Config { node, disk, .. } = *replica.config();
@@ -195,7 +195,7 @@ impl Cluster {
     }
 
     /// Whether a message arrives unless a command prevents it.
-    pub fn is_moving(&self, flying: &Flying) -> bool {
+    pub(crate) fn is_moving(&self, flying: &Flying) -> bool {
         !flying.is_held && !self.node(flying.envelope.to).is_paused
     }
 

@@ -3,7 +3,7 @@
 use quorate_core::protocol::NodeId;
 
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub enum Command {
+pub(crate) enum Command {
     Cluster(Options),
     Time(Time),
     Network(Delivery),
@@ -23,7 +23,7 @@ pub enum Command {
 
 /// The nodes of a cluster, and the limits that differ from the default ones.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]
-pub struct Options {
+pub(crate) struct Options {
     pub founders: u16,
     pub spares: u16,
     pub priorities: Vec<(NodeId, u8)>,
@@ -39,7 +39,7 @@ pub struct Options {
 
 /// Where a node is optional, none stands for all.
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub enum Time {
+pub(crate) enum Time {
     Play,
     Wait,
     WaitSlowly,
@@ -51,7 +51,7 @@ pub enum Time {
 }
 
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub enum Delivery {
+pub(crate) enum Delivery {
     Settle,
     SettleUntil(&'static str),
     DeliverAll,
@@ -66,7 +66,7 @@ pub enum Delivery {
 
 /// Selects messages in transit. None matches any.
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub struct Pattern {
+pub(crate) struct Pattern {
     pub from: Option<NodeId>,
     pub to: Option<NodeId>,
     pub name: Option<&'static str>,
@@ -75,7 +75,7 @@ pub struct Pattern {
 }
 
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub enum NodeCommand {
+pub(crate) enum NodeCommand {
     Elect,
     Crash { kept: usize },
     Restart,
@@ -92,7 +92,7 @@ pub enum NodeCommand {
 }
 
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub enum Request {
+pub(crate) enum Request {
     Open,
     Get { key: String },
     Put { key: String, value: String },
@@ -102,23 +102,23 @@ pub enum Request {
 }
 
 #[derive(Clone, PartialEq, Hash, Debug)]
-pub enum View {
+pub(crate) enum View {
     State(Option<NodeId>),
     Log(NodeId),
     Network,
 }
 
 /// The number of ticks after which `until` fails by default.
-pub const UNTIL_TICKS: u32 = 60;
+pub(super) const UNTIL_TICKS: u32 = 60;
 
 impl Command {
     /// Whether the command lets time pass, and chooses no node and no message.
-    pub fn only_passes_time(&self) -> bool {
+    pub(crate) fn only_passes_time(&self) -> bool {
         matches!(self, Command::Time(Time::Play | Time::Wait | Time::WaitSlowly))
     }
 
     /// The node whose fault or leadership the command concerns.
-    pub fn node(&self) -> Option<NodeId> {
+    pub(crate) fn node(&self) -> Option<NodeId> {
         if let Command::Node(node, _) = self { Some(*node) } else { None }
     }
 }

@@ -5,7 +5,7 @@ use crate::cluster::is_heartbeat;
 use quorate_core::protocol::{Ballot, Envelope, Index, NodeId, Record, Roster, Suspicion};
 
 #[derive(Clone)]
-pub enum Event {
+pub(crate) enum Event {
     Prepares(NodeId, Ballot),
     Leads(NodeId, Ballot),
     /// With the ballot that the node now takes for that of the leader.
@@ -48,7 +48,7 @@ pub enum Event {
 
 impl Event {
     /// None if a trace does not show the event.
-    pub fn trace_line(&self, shows_heartbeats: bool) -> Option<String> {
+    pub(crate) fn trace_line(&self, shows_heartbeats: bool) -> Option<String> {
         Some(match self {
             Event::Prepares(node, ballot) => format!("{node} prepares {ballot}"),
             Event::Leads(node, ballot) => format!("{node} leads {ballot}"),

@@ -11,13 +11,13 @@ use quorate_core::protocol::{Input, Message, NodeId, Replica, Roster, Status, Ti
 use std::mem;
 
 /// The steps of `play` in a tick: in one, heartbeats travel, and in the other, their replies.
-pub const HOPS_PER_TICK: u64 = 2;
+pub(crate) const HOPS_PER_TICK: u64 = 2;
 /// If the network is not quiet after this number of messages, it never will be.
 const SETTLE_MESSAGES_MAX: usize = 5_000;
 
 /// Executes a command. `cluster`: none before the first. After a failure, only its events are of
 /// use.
-pub fn execute(cluster: &mut Option<Cluster>, command: &Command) -> Result<(), Failure> {
+pub(crate) fn execute(cluster: &mut Option<Cluster>, command: &Command) -> Result<(), Failure> {
     match (command, &mut *cluster) {
         (Command::Cluster(options), None) => {
             *cluster = Some(guarded(|| Cluster::create(options))??);

@@ -1,13 +1,13 @@
 //! The commands of scenarios, for the help, the explorer and the remedies of errors.
 
 /// The lines of a scenario.
-pub const LINES: &str = "\
+pub(crate) const LINES: &str = "\
 A line that starts with # is a comment, which the explorer shows as a caption. The expected trace of a \
 command is indented below it. `;` separates commands. `given` \
 at the start of a line hides its trace, and `repeat 5:` executes the line five times.";
 
 /// Each form of a command, with its meaning. The first word is its verb.
-pub const COMMANDS: [(&str, &str); 47] = [
+pub(crate) const COMMANDS: [(&str, &str); 47] = [
     ("cluster 3 [OPTION=VALUE]...", "the first command: creates the nodes n1 to n3"),
     (
         "play 6",
@@ -67,11 +67,11 @@ pub const COMMANDS: [(&str, &str); 47] = [
 ];
 
 /// The options of `cluster`, each with an example value.
-pub const OPTIONS: &str = "spares=2 (nodes that are not members yet), priority=n1:5, heartbeats=shown, \
+pub(crate) const OPTIONS: &str = "spares=2 (nodes that are not members yet), priority=n1:5, heartbeats=shown, \
 sessions=2, snapshot-every=4, snapshot-bytes=150, log-bytes=600, keep=0, message-bytes=60, window-bytes=60";
 
 /// The names of all messages.
-pub const MESSAGES: [&str; 17] = [
+pub(crate) const MESSAGES: [&str; 17] = [
     "prepare",
     "promise",
     "hello",
@@ -92,14 +92,14 @@ pub const MESSAGES: [&str; 17] = [
 ];
 
 /// The forms of a verb, as in "`cut n1 n2` or `cut n1->n2`"; none if there is no such verb.
-pub fn forms(verb: &str) -> Option<String> {
+pub(crate) fn forms(verb: &str) -> Option<String> {
     let forms = COMMANDS.iter().filter(|(form, _)| verb_of(form) == verb);
     let quoted = Vec::from_iter(forms.map(|(form, _)| format!("`{form}`")));
     (!quoted.is_empty()).then(|| quoted.join(" or "))
 }
 
 /// All verbs, separated by commas.
-pub fn verbs() -> String {
+pub(crate) fn verbs() -> String {
     let mut verbs = Vec::from_iter(COMMANDS.iter().map(|(form, _)| verb_of(form)));
     verbs.dedup();
     verbs.join(", ")

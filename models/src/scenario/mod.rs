@@ -10,22 +10,22 @@
 //!
 //! If the traces of a lesson change, read its captions again.
 
-pub mod check;
+pub(crate) mod check;
 mod clients;
 mod cluster;
 mod command;
 mod event;
 mod execute;
-pub mod language;
+pub(crate) mod language;
 mod network;
 mod nodes;
 mod parse;
 mod text;
 
-pub use clients::{Asked, Fate};
-pub use cluster::{Cluster, Failure};
-pub use event::Event;
-pub use execute::{HOPS_PER_TICK, execute};
-pub use network::Flying;
-pub use nodes::ScenarioNode;
-pub use text::{Scenario, Step, TEXT_BYTES_MAX};
+pub(crate) use clients::{Asked, Fate};
+pub(crate) use cluster::{Cluster, Failure};
+pub(crate) use event::Event;
+pub(crate) use execute::{HOPS_PER_TICK, execute};
+pub(crate) use network::Flying;
+pub(crate) use nodes::ScenarioNode;
+pub(crate) use text::{Scenario, Step, TEXT_BYTES_MAX};

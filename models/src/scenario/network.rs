@@ -6,7 +6,7 @@ use quorate_core::protocol::{Envelope, NodeId};
 use std::collections::BTreeSet;
 
 #[derive(Clone, Default)]
-pub struct Network {
+pub(crate) struct Network {
     pub flying: Vec<Flying>,
     /// The cut directions of links.
     cut: BTreeSet<(NodeId, NodeId)>,
@@ -16,7 +16,7 @@ pub struct Network {
 
 /// A message in transit.
 #[derive(Clone)]
-pub struct Flying {
+pub(crate) struct Flying {
     pub envelope: Envelope,
     /// The number of messages that were sent before it.
     pub number: u64,
@@ -25,33 +25,33 @@ pub struct Flying {
 }
 
 impl Network {
-    pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+    pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.cut.contains(&(from, to))
     }
 
     /// Cuts a link in one direction. Returns the messages that were in transit on it.
-    pub fn cut(&mut self, from: NodeId, to: NodeId) -> Vec<Flying> {
+    pub(crate) fn cut(&mut self, from: NodeId, to: NodeId) -> Vec<Flying> {
         self.cut.insert((from, to));
         let is_on_link =
             |flying: &mut Flying| (flying.envelope.from, flying.envelope.to) == (from, to);
         self.flying.extract_if(.., is_on_link).collect()
     }
 
-    pub fn heal(&mut self, from: NodeId, to: NodeId) {
+    pub(crate) fn heal(&mut self, from: NodeId, to: NodeId) {
         self.cut.remove(&(from, to));
     }
 
-    pub fn heal_all(&mut self) {
+    pub(crate) fn heal_all(&mut self) {
         self.cut.clear();
     }
 
-    pub fn release(&mut self) {
+    pub(crate) fn release(&mut self) {
         self.flying.iter_mut().for_each(|flying| flying.is_held = false);
     }
 
     /// Returns the positions of the messages that match, in ascending order. Fails if there is
     /// none.
-    pub fn matching(&self, pattern: &Pattern) -> Result<Vec<usize>, Failure> {
+    pub(crate) fn matching(&self, pattern: &Pattern) -> Result<Vec<usize>, Failure> {
         let matches = |position: &usize| {
             let Envelope { from, to, message, .. } = &self.flying[*position].envelope;
             pattern.from.is_none_or(|node| node == *from)

@@ -14,7 +14,7 @@ use std::mem;
 
 /// A node that is or may become a member, with its faults.
 #[derive(Clone)]
-pub struct ScenarioNode {
+pub(crate) struct ScenarioNode {
     pub config: Config,
     pub active: ActiveNode<Store>,
     pub is_paused: bool,
@@ -67,19 +67,19 @@ impl ScenarioNode {
     }
 
     /// None while the node is down.
-    pub fn replica(&self) -> Option<&Replica<Store>> {
+    pub(crate) fn replica(&self) -> Option<&Replica<Store>> {
         self.active.node.replica.as_ref()
     }
 
-    pub fn takes_steps(&self) -> bool {
+    pub(crate) fn takes_steps(&self) -> bool {
         self.replica().is_some() && !self.is_paused
     }
 
-    pub fn leads(&self) -> bool {
+    pub(crate) fn leads(&self) -> bool {
         self.replica().is_some_and(Replica::leads)
     }
 
-    pub fn is_wiped(&self) -> bool {
+    pub(crate) fn is_wiped(&self) -> bool {
         self.replica().is_none() && self.active.node.disk.durable.summary().is_none()
     }
 

@@ -20,7 +20,7 @@ const SHOWN_CHARS_MAX: usize = 40;
 
 /// Parses a command. Returns it with the number of times that it is executed. `nodes`: the number
 /// of nodes; none before the command `cluster`.
-pub fn parse_command(text: &str, nodes: Option<u16>) -> Result<(Command, u32), String> {
+pub(super) fn parse_command(text: &str, nodes: Option<u16>) -> Result<(Command, u32), String> {
     let words = Vec::from_iter(text.split_whitespace());
     let Some((verb, arguments)) = words.split_first() else {
         return Err("a command is missing; remove the `;` or `given`, or add one".into());
@@ -52,7 +52,7 @@ pub fn parse_command(text: &str, nodes: Option<u16>) -> Result<(Command, u32), S
 }
 
 /// Parses a whole number.
-pub fn number<N: FromStr>(word: &str) -> Result<N, String> {
+pub(super) fn number<N: FromStr>(word: &str) -> Result<N, String> {
     word.parse()
         .map_err(|_| format!("{} is not a possible number here; write one such as 2", shown(word)))
 }

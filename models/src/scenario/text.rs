@@ -6,8 +6,8 @@ use crate::numbers::grouped;
 use std::fmt;
 
 /// The indentation of a trace.
-pub const INDENT: &str = "    ";
-pub const TEXT_BYTES_MAX: usize = 4 << 20;
+pub(super) const INDENT: &str = "    ";
+pub(crate) const TEXT_BYTES_MAX: usize = 4 << 20;
 const LINES_MAX: usize = 100_000;
 /// The most steps of a scenario: at the highest speed, the explorer needs 100 minutes for them. A
 /// command `until` counts as the ticks that it may wait.
@@ -16,12 +16,12 @@ const STEPS_MAX: u64 = 50_000;
 const REQUESTS_MAX: u64 = 10_000;
 
 /// A scenario without its traces. Invariant: the first step creates the cluster, and no other does.
-pub struct Scenario {
+pub(crate) struct Scenario {
     lines: Vec<Line>,
     steps: Vec<StepId>,
 }
 
-pub struct Line {
+pub(crate) struct Line {
     /// Its number in the text, from 1.
     pub number: usize,
     pub text: String,
@@ -47,7 +47,7 @@ struct StepId {
 }
 
 /// One execution of a command.
-pub struct Step<'a> {
+pub(crate) struct Step<'a> {
     pub command: &'a Command,
     /// The command as it was written.
     pub text: &'a str,
@@ -58,7 +58,7 @@ pub struct Step<'a> {
 
 /// A line that is wrong, with the cause and the remedy.
 #[derive(Debug)]
-pub struct WrongLine {
+pub(crate) struct WrongLine {
     pub number: usize,
     pub cause: String,
 }
@@ -72,7 +72,7 @@ struct Totals {
 }
 
 impl Scenario {
-    pub fn parse(text: &str) -> Result<Scenario, WrongLine> {
+    pub(crate) fn parse(text: &str) -> Result<Scenario, WrongLine> {
         let mut scenario = Scenario { lines: Vec::new(), steps: Vec::new() };
         let mut totals = Totals::default();
         if text.bytes().filter(|byte| *byte == b'\n').count() > LINES_MAX {
@@ -93,16 +93,16 @@ impl Scenario {
         Ok(scenario)
     }
 
-    pub fn lines(&self) -> &[Line] {
+    pub(crate) fn lines(&self) -> &[Line] {
         &self.lines
     }
 
-    pub fn step_count(&self) -> usize {
+    pub(crate) fn step_count(&self) -> usize {
         self.steps.len()
     }
 
     /// The step after the first `done` ones.
-    pub fn step(&self, done: usize) -> Step<'_> {
+    pub(crate) fn step(&self, done: usize) -> Step<'_> {
         let id = self.steps[done];
         let line = &self.lines[id.line];
         let Part { command, text, .. } = &line.parts[id.part];
@@ -110,7 +110,7 @@ impl Scenario {
     }
 
     /// The text of the first `done` steps, with the comments between them. `done` is at least 1.
-    pub fn text_until(&self, done: usize) -> String {
+    pub(crate) fn text_until(&self, done: usize) -> String {
         let last = self.steps[done - 1].line;
         let mut text: String =
             self.lines[..last].iter().map(|line| format!("{}\n", line.text)).collect();
@@ -137,7 +137,7 @@ impl Scenario {
 
     /// The text with another line. Steps of time join those at the end, so that it does not grow
     /// while time passes.
-    pub fn text_with(&self, line: &str) -> String {
+    pub(crate) fn text_with(&self, line: &str) -> String {
         let plays = |text: &str| match parse_command(text, Some(1)) {
             Ok((Command::Time(Time::Play), count)) => Some(u64::from(count)),
             _ => None,
@@ -178,7 +178,7 @@ impl Scenario {
 
 impl Line {
     /// The text after `#`, if the line has nothing else.
-    pub fn comment(&self) -> Option<&str> {
+    pub(crate) fn comment(&self) -> Option<&str> {
         Some(self.text.trim_start().strip_prefix('#')?.trim_start_matches('#').trim())
     }
 }
@@ -216,13 +216,13 @@ impl fmt::Display for WrongLine {
 }
 
 /// The lines of a text, without spaces at their ends.
-pub fn lines_of(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn lines_of(text: &str) -> impl Iterator<Item = &str> {
     text.lines().flat_map(|line| line.split('\r')).map(str::trim_end)
 }
 
 /// Whether a line belongs to a trace. Such a line is indented, and starts with a node, a client or
 /// a position, as no command does.
-pub fn is_trace(line: &str) -> bool {
+pub(super) fn is_trace(line: &str) -> bool {
     let text = line.trim_start();
     let is_numbered =
         text.trim_start_matches(['n', 'c']).starts_with(|digit: char| digit.is_ascii_digit());

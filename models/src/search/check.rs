@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 /// Limits at which a search stops early.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     pub threads: usize,
     /// Maximum number of different states to visit.
     pub states: Option<usize>,
@@ -23,7 +23,7 @@ pub struct Limits {
 }
 
 /// The result of a search.
-pub struct Report {
+pub(crate) struct Report {
     /// The limit that stopped the search, if one did.
     pub truncated: Option<String>,
     /// If a limit stopped the search: all states within this many actions of the start were
@@ -53,7 +53,7 @@ pub struct Report {
 
 /// The progress of a running search.
 #[derive(Default)]
-pub struct Progress {
+pub(crate) struct Progress {
     pub states: usize,
     pub transitions: usize,
     pub depth: usize,
@@ -64,11 +64,11 @@ pub struct Progress {
 const REPORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A function that is called several times a second with the progress of a search.
-pub type Watch<'a> = dyn FnMut(&Progress) + 'a;
+pub(crate) type Watch<'a> = dyn FnMut(&Progress) + 'a;
 
 /// Searches all states of `model` within `limits`. With `only`, finds the shortest path that
 /// violates that property.
-pub fn check<M: CheckedModel>(
+pub(crate) fn check<M: CheckedModel>(
     model: &M,
     limits: &Limits,
     only: Option<&'static str>,

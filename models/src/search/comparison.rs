@@ -7,7 +7,7 @@ use std::collections::HashMap;
 /// Visits all states of `model` without reductions, and takes each action in the reduced model as well. Both
 /// must have the same actions, effects and properties, and a state must always have the same reduced one.
 /// Returns the numbers of states without and with the reductions.
-pub fn compare<M: CheckedModel>(model: &M, selection: Selection) -> (usize, usize) {
+pub(super) fn compare<M: CheckedModel>(model: &M, selection: Selection) -> (usize, usize) {
     let mut reduced = model.clone();
     reduced.reduce(selection);
     let properties = model.properties();

@@ -7,7 +7,7 @@ use serde::Serialize;
 use stateright::Path;
 
 #[derive(Clone, Serialize)]
-pub struct Counterexample {
+pub(crate) struct Counterexample {
     pub property: &'static str,
     /// How the last state violates the property; may have several lines, or none.
     pub detail: String,
@@ -27,7 +27,7 @@ pub struct Counterexample {
 
 /// A step of a counterexample, for a page.
 #[derive(Clone, Serialize)]
-pub struct Frame {
+pub(crate) struct Frame {
     pub action: String,
     /// What it changes, and the state afterwards.
     pub outcome: String,
@@ -35,7 +35,7 @@ pub struct Frame {
 
 impl Counterexample {
     /// Takes `actions` from the start. None unless they are possible and lead to a violation.
-    pub fn of<M: CheckedModel>(model: &M, actions: &[M::Action]) -> Option<Counterexample> {
+    pub(crate) fn of<M: CheckedModel>(model: &M, actions: &[M::Action]) -> Option<Counterexample> {
         let path = Path::from_actions(model, model.init_states().remove(0), actions)?;
         let last = path.last_state();
         let mut counterexample = Counterexample {
@@ -60,11 +60,11 @@ impl Counterexample {
     }
 
     /// None unless the path at this address leads to a violation.
-    pub fn at<M: CheckedModel>(model: &M, address: &str) -> Option<Counterexample> {
+    pub(crate) fn at<M: CheckedModel>(model: &M, address: &str) -> Option<Counterexample> {
         Counterexample::of(model, &actions_of::<M>(&follow(model, address).ok()?))
     }
 
-    pub fn path(&self) -> SavedPath {
+    pub(crate) fn path(&self) -> SavedPath {
         SavedPath { address: self.address.clone(), digests: self.digests.clone() }
     }
 

@@ -5,13 +5,13 @@
 //! `model.rs` states what a model must offer, and `check.rs` runs the search. A [`Search`] hides the type of its
 //! model, so that one table can list all searches.
 
-pub mod check;
+pub(crate) mod check;
 #[cfg(test)]
 mod comparison;
-pub mod counterexample;
-pub mod model;
-pub mod path;
-pub mod views;
+pub(crate) mod counterexample;
+pub(crate) mod model;
+pub(crate) mod path;
+pub(crate) mod views;
 
 use check::{Limits, Report, Watch, check};
 use counterexample::Counterexample;
@@ -27,7 +27,7 @@ use views::nodes::{self, Nodes};
 use views::steps::{self, NextStep, TakenStep};
 
 /// One search: a model within bounds.
-pub struct Search {
+pub(crate) struct Search {
     pub bounds: String,
     pub size: Size,
     /// The number of states that the tests have recorded for these bounds.
@@ -47,7 +47,7 @@ pub struct Search {
 
 impl Search {
     /// Creates a search of `model`, whose `Display` text describes its bounds.
-    pub fn new(size: Size, model: impl Runnable + Display + 'static) -> Search {
+    pub(crate) fn new(size: Size, model: impl Runnable + Display + 'static) -> Search {
         Search {
             bounds: model.to_string(),
             size,
@@ -64,7 +64,7 @@ impl Search {
 
 /// How long a search takes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Size {
+pub(crate) enum Size {
     /// The search takes seconds, and is part of `scripts/slow.sh`.
     Small,
     /// The search takes up to a minute.
@@ -72,7 +72,7 @@ pub enum Size {
 }
 
 /// A model whose type is hidden, so that one table can list all models.
-pub trait Runnable: Send + Sync {
+pub(crate) trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
     fn reopen(&self, path: &SavedPath) -> Result<Reopened, String>;
     fn counterexample_at(&self, address: &str) -> Option<Counterexample>;

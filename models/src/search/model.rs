@@ -12,34 +12,34 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// Stops a search, or restricts it to one property, to find the shortest path to a violation. Every
 /// model contains one.
 #[derive(Clone, Default)]
-pub struct Control {
+pub(crate) struct Control {
     stop: Arc<AtomicBool>,
     only: Option<&'static str>,
 }
 
 impl Control {
     /// A control for a new search. `only`: the one property to check; none for all.
-    pub fn new(stop: Arc<AtomicBool>, only: Option<&'static str>) -> Control {
+    pub(crate) fn new(stop: Arc<AtomicBool>, only: Option<&'static str>) -> Control {
         Control { stop, only }
     }
 
     /// Whether the search was stopped.
-    pub fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         self.stop.load(Ordering::Relaxed)
     }
 
     /// Returns the properties of `all` that this search checks.
-    pub fn select<M: Model>(&self, mut all: Vec<Property<M>>) -> Vec<Property<M>> {
+    pub(crate) fn select<M: Model>(&self, mut all: Vec<Property<M>>) -> Vec<Property<M>> {
         all.retain(|property| self.only.is_none_or(|only| only == property.name));
         all
     }
 }
 
 /// The one property that stands for all [invariants](CheckedModel::invariants) of a model.
-pub const INVARIANTS: &str = "all invariants of the protocol";
+pub(crate) const INVARIANTS: &str = "all invariants of the protocol";
 
 /// A model that can be checked, and whose paths can be described.
-pub trait CheckedModel:
+pub(crate) trait CheckedModel:
     Model<State: States, Action: Actions> + Clone + Send + Sync + 'static
 {
     fn control(&mut self) -> &mut Control;
@@ -81,10 +81,10 @@ pub trait CheckedModel:
     fn legend(&self) -> Legend;
 }
 
-pub type Legend = Vec<(&'static str, &'static str)>;
+pub(crate) type Legend = Vec<(&'static str, &'static str)>;
 
 /// The names of what must hold in every state, and of what must hold in some state.
-pub fn property_names<M: CheckedModel>(model: &M) -> (Vec<&'static str>, Vec<&'static str>) {
+pub(crate) fn property_names<M: CheckedModel>(model: &M) -> (Vec<&'static str>, Vec<&'static str>) {
     let mut always = Vec::new();
     let mut sometimes = Vec::new();
     for Property { expectation, name, .. } in model.properties() {
@@ -98,7 +98,7 @@ pub fn property_names<M: CheckedModel>(model: &M) -> (Vec<&'static str>, Vec<&'s
 }
 
 /// The names of the invariants and other properties that `state` violates.
-pub fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static str> {
+pub(crate) fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static str> {
     let mut names = Vec::from_iter(model.broken(state).map(|violation| violation.property));
     for Property { expectation, name, condition } in model.properties() {
         if expectation == Expectation::Always && name != INVARIANTS && !condition(model, state) {
@@ -109,26 +109,26 @@ pub fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static st
 }
 
 /// The traits that the model checker needs of states.
-pub trait States: Clone + PartialEq + Hash + Debug + Send + Sync + 'static {}
+pub(crate) trait States: Clone + PartialEq + Hash + Debug + Send + Sync + 'static {}
 impl<T: Clone + PartialEq + Hash + Debug + Send + Sync + 'static> States for T {}
 /// The traits that the model checker needs of actions.
-pub trait Actions: Clone + PartialEq + Debug + Send + Sync + 'static {}
+pub(crate) trait Actions: Clone + PartialEq + Debug + Send + Sync + 'static {}
 impl<T: Clone + PartialEq + Debug + Send + Sync + 'static> Actions for T {}
 
 /// The reductions that a search uses. `cluster/reductions.rs` explains why they are sound.
 #[derive(Clone, Copy)]
-pub struct Selection {
+pub(crate) struct Selection {
     pub caches_steps: bool,
     pub forgets_arrived: bool,
 }
 
 impl Selection {
-    pub const ALL: Selection = Selection { caches_steps: true, forgets_arrived: true };
+    pub(crate) const ALL: Selection = Selection { caches_steps: true, forgets_arrived: true };
 }
 
 /// The kinds of actions that the explorer distinguishes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum ActionKind {
+pub(crate) enum ActionKind {
     /// The election of the node with this position, from 0.
     Election(usize),
     Request,
@@ -138,7 +138,7 @@ pub enum ActionKind {
 
 /// One node, as a row of the explorer's table.
 #[derive(Clone, Default, PartialEq, Serialize)]
-pub struct NodeRow {
+pub(crate) struct NodeRow {
     pub name: String,
     pub role: &'static str,
     pub leads: bool,
@@ -159,7 +159,7 @@ pub struct NodeRow {
 
 /// The faulty step of a counterexample.
 #[derive(Clone, Serialize)]
-pub struct Blame {
+pub(crate) struct Blame {
     /// Its number, from 1.
     pub step: usize,
     pub explanation: String,

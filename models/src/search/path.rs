@@ -14,35 +14,35 @@ use std::str::FromStr;
 const STEPS_MAX: usize = 2_000;
 const DIGEST_DIGITS: usize = 5;
 
-pub const DAMAGED: &str = "the path is damaged; copy all of it, such as 0/2/1@5e1f03a7c4";
+pub(crate) const DAMAGED: &str = "the path is damaged; copy all of it, such as 0/2/1@5e1f03a7c4";
 
 /// The states of a path, each with the action that follows it.
-pub type Steps<M> =
+pub(crate) type Steps<M> =
     Vec<(<M as stateright::Model>::State, Option<<M as stateright::Model>::Action>)>;
 
 /// A path that outlasts a build. Its text is `ADDRESS@DIGESTS`.
 #[derive(Clone, PartialEq, Debug)]
-pub struct SavedPath {
+pub(crate) struct SavedPath {
     pub address: String,
     pub digests: String,
 }
 
 /// The part of a path that this build can take.
 #[derive(Serialize)]
-pub struct Reopened {
+pub(crate) struct Reopened {
     pub address: String,
     /// Where and why the rest is not possible.
     pub parting: Option<String>,
 }
 
-pub fn possible_actions<M: CheckedModel>(model: &M, state: &M::State) -> Vec<M::Action> {
+pub(crate) fn possible_actions<M: CheckedModel>(model: &M, state: &M::State) -> Vec<M::Action> {
     let mut actions = Vec::new();
     model.actions(state, &mut actions);
     actions
 }
 
 /// The positions of the actions. Each model has one initial state.
-pub fn positions(address: &str) -> Result<Vec<usize>, String> {
+pub(crate) fn positions(address: &str) -> Result<Vec<usize>, String> {
     let positions: Result<Vec<usize>, _> = address.split('/').map(str::parse).collect();
     match positions.as_deref() {
         Ok([0, rest @ ..]) if rest.len() <= STEPS_MAX => Ok(rest.to_vec()),
@@ -52,7 +52,7 @@ pub fn positions(address: &str) -> Result<Vec<usize>, String> {
 }
 
 /// Follows an address. The error is one line.
-pub fn follow<M: CheckedModel>(model: &M, address: &str) -> Result<Steps<M>, String> {
+pub(crate) fn follow<M: CheckedModel>(model: &M, address: &str) -> Result<Steps<M>, String> {
     let positions = positions(address)?;
     let mut state = model.init_states().remove(0);
     let mut steps = Vec::new();
@@ -68,12 +68,12 @@ pub fn follow<M: CheckedModel>(model: &M, address: &str) -> Result<Steps<M>, Str
     Ok(steps)
 }
 
-pub fn actions_of<M: CheckedModel>(steps: &Steps<M>) -> Vec<M::Action> {
+pub(crate) fn actions_of<M: CheckedModel>(steps: &Steps<M>) -> Vec<M::Action> {
     steps.iter().filter_map(|(_, action)| action.clone()).collect()
 }
 
 /// The address of a path. Unlike stateright's `Path::encode`, this compares no states with the code under test.
-pub fn address_of<M: CheckedModel>(model: &M, steps: &Steps<M>) -> String {
+pub(crate) fn address_of<M: CheckedModel>(model: &M, steps: &Steps<M>) -> String {
     let position = |(state, taken): &(M::State, Option<M::Action>)| {
         possible_actions(model, state).iter().position(|action| Some(action) == taken.as_ref())
     };
@@ -83,13 +83,13 @@ pub fn address_of<M: CheckedModel>(model: &M, steps: &Steps<M>) -> String {
         .fold(String::from("0"), |address, position| format!("{address}/{position}"))
 }
 
-pub fn digest<M: CheckedModel>(model: &M, action: &M::Action) -> String {
+pub(crate) fn digest<M: CheckedModel>(model: &M, action: &M::Action) -> String {
     format!("{:016x}", hash_of(&model.format_action(action)))[..DIGEST_DIGITS].to_owned()
 }
 
 impl SavedPath {
     /// Takes the same actions as the build that has made this path, for as long as they are possible.
-    pub fn reopen<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
+    pub(crate) fn reopen<M: CheckedModel>(&self, model: &M) -> Result<Reopened, String> {
         let positions = positions(&self.address)?;
         let mut state = model.init_states().remove(0);
         let mut address = String::from("0");

@@ -6,7 +6,7 @@ const RUNS_MAX: usize = 120;
 
 /// Returns some of the numbers from 1 to `count`, with which `fails` is still true. It is true for
 /// all of them. Within the limit of runs, no single number of the result can be removed.
-pub fn needed_faults(count: usize, mut fails: impl FnMut(&[usize]) -> bool) -> Vec<usize> {
+pub(crate) fn needed_faults(count: usize, mut fails: impl FnMut(&[usize]) -> bool) -> Vec<usize> {
     let mut needed = Vec::from_iter(1..=count);
     let mut chunk_length = count;
     let mut runs = 0;

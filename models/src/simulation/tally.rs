@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// Counts of one run, or of many.
 #[derive(Clone, Debug, Default)]
 #[allow(missing_docs, reason = "the names describe the fields")]
-pub struct Tally {
+pub(crate) struct Tally {
     pub seeds: u64,
     pub events: u64,
     pub virtual_us: u64,
@@ -50,7 +50,7 @@ pub struct Tally {
 
 /// A part of a run in which the waits of clients are measured.
 #[derive(Clone, Copy)]
-pub enum Period {
+pub(crate) enum Period {
     LastingFaults,
     /// Just after all faults have ended.
     Recovery,
@@ -60,7 +60,7 @@ pub enum Period {
 
 /// A situation that the checks must meet. [`Case::ALL`] describes each.
 #[derive(Clone, Copy, Debug)]
-pub enum Case {
+pub(crate) enum Case {
     Upgrade,
     UpgradeWithKeys,
     Premature,
@@ -107,7 +107,7 @@ pub enum Case {
 
 /// How often each case has happened.
 #[derive(Clone, Debug)]
-pub struct Cases([u64; Case::ALL.len()]);
+pub(crate) struct Cases([u64; Case::ALL.len()]);
 
 impl Default for Cases {
     fn default() -> Cases {
@@ -117,7 +117,7 @@ impl Default for Cases {
 
 impl Case {
     /// All cases, each with its name in the printed table.
-    pub const ALL: [(Case, &str); 42] = [
+    pub(crate) const ALL: [(Case, &str); 42] = [
         (Case::Upgrade, "upgrades"),
         (Case::UpgradeWithKeys, "  of a store with keys"),
         (Case::Premature, "commands decided before them"),
@@ -164,36 +164,36 @@ impl Case {
 }
 
 impl Cases {
-    pub fn get(&self, case: Case) -> u64 {
+    pub(crate) fn get(&self, case: Case) -> u64 {
         self.0[case as usize]
     }
 
-    pub fn count(&mut self, case: Case) {
+    pub(crate) fn count(&mut self, case: Case) {
         self.add(case, true);
     }
 
     /// Adds a number, or one if a condition holds.
-    pub fn add(&mut self, case: Case, count: impl Into<u64>) {
+    pub(crate) fn add(&mut self, case: Case, count: impl Into<u64>) {
         self.0[case as usize] += count.into();
     }
 
-    pub fn add_all(&mut self, other: &Cases) {
+    pub(crate) fn add_all(&mut self, other: &Cases) {
         self.0.iter_mut().zip(other.0).for_each(|(mine, theirs)| *mine += theirs);
     }
 }
 
 impl Tally {
-    pub fn injected(&mut self, fault: Fault) {
+    pub(crate) fn injected(&mut self, fault: Fault) {
         self.faults.entry(fault).or_default().0 += 1;
     }
 
     /// Counts a fault that had an effect. Call it once for each fault.
-    pub fn effective(&mut self, fault: Fault) {
+    pub(crate) fn effective(&mut self, fault: Fault) {
         self.faults.entry(fault).or_default().1 += 1;
     }
 
     /// Records the wait of a client, if it is the longest of its period.
-    pub fn waited(&mut self, period: Period, wait_us: u64) {
+    pub(crate) fn waited(&mut self, period: Period, wait_us: u64) {
         let longest_us = match period {
             Period::LastingFaults => &mut self.lasting_faults_us_max,
             Period::Recovery => &mut self.recovery_us_max,
@@ -203,7 +203,7 @@ impl Tally {
     }
 
     /// Adds the counts of other runs.
-    pub fn add(&mut self, other: &Tally) {
+    pub(crate) fn add(&mut self, other: &Tally) {
         let Tally { faults, recovery_us_max, lasting_faults_us_max, steady_us_max, .. } = other;
         for (fault, (injected, effective)) in faults {
             let counts = self.faults.entry(*fault).or_default();

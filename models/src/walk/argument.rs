@@ -6,7 +6,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// `ADDRESS@DIGESTS`, for a walk after `WALK:`.
-pub struct PathArgument {
+pub(crate) struct PathArgument {
     pub walk: Option<WalkId>,
     pub path: SavedPath,
 }

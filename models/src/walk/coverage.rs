@@ -4,7 +4,7 @@ use crate::cluster::{Action, Choice, Machine, World};
 use quorate_core::protocol::Message;
 
 #[derive(Clone, Copy, Default)]
-pub struct Coverage {
+pub(crate) struct Coverage {
     pub walks: u64,
     pub steps: u64,
     /// The number of walks that have reached each of [`GOALS`].
@@ -40,7 +40,7 @@ const WALKS_FOR_GOALS: u64 = 1_000;
 
 impl Coverage {
     /// Counts a step of a single walk.
-    pub fn count_step<M: Machine>(
+    pub(crate) fn count_step<M: Machine>(
         &mut self,
         choice: &Choice<'_>,
         before: &World<M>,
@@ -72,7 +72,7 @@ impl Coverage {
     }
 
     /// Counts the end of a single walk.
-    pub fn count_walk<M: Machine>(&mut self, world: &World<M>) {
+    pub(crate) fn count_walk<M: Machine>(&mut self, world: &World<M>) {
         self.walks = 1;
         let ballots = world.oracle.decided().chunk_by(|one, other| one.under == other.under);
         self.reach(Goal::Leaders, ballots.count() >= 3);
@@ -80,7 +80,7 @@ impl Coverage {
         self.reach(Goal::Change, world.oracle.leaderships().any(|ballot| ballot.roster() > 0));
     }
 
-    pub fn add(&mut self, other: &Coverage) {
+    pub(crate) fn add(&mut self, other: &Coverage) {
         self.walks += other.walks;
         self.steps += other.steps;
         for (sum, count) in self.reached.iter_mut().zip(other.reached) {
@@ -89,12 +89,12 @@ impl Coverage {
     }
 
     /// Each goal, with the number of walks that have reached it.
-    pub fn goals(&self) -> impl Iterator<Item = (&'static str, u64)> {
+    pub(crate) fn goals(&self) -> impl Iterator<Item = (&'static str, u64)> {
         GOALS.into_iter().zip(self.reached)
     }
 
     /// The goals that no walk has reached, although there were enough walks.
-    pub fn lost_goals(&self) -> Vec<&'static str> {
+    pub(crate) fn lost_goals(&self) -> Vec<&'static str> {
         let lost = self.goals().filter(|(_, count)| *count == 0 && self.walks >= WALKS_FOR_GOALS);
         lost.map(|(name, _)| name).collect()
     }

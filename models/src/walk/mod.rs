@@ -16,9 +16,9 @@ mod plan;
 mod schedule;
 mod shrink;
 
-pub use argument::PathArgument;
-pub use coverage::Coverage;
-pub use plan::WalkId;
+pub(crate) use argument::PathArgument;
+pub(crate) use coverage::Coverage;
+pub(crate) use plan::WalkId;
 
 use crate::cluster::{Action, WalkedModel, fair};
 use crate::models::append::AppendModel;
@@ -29,7 +29,7 @@ use plan::Plan;
 use schedule::Schedule;
 
 /// The name of the walks on the command line, in place of a model.
-pub const NAME: &str = "walks";
+pub(crate) const NAME: &str = "walks";
 
 /// The limits of the search for a shorter counterexample, which takes about a second.
 const LATER_WALKS: u64 = 300;
@@ -37,7 +37,7 @@ const LATER_FAILURES_MAX: usize = 5;
 const READABLE_LENGTH: usize = 12;
 
 /// The shrunk counterexample of a walk.
-pub struct Shrunk {
+pub(crate) struct Shrunk {
     pub walk: WalkId,
     pub counterexample: Counterexample,
     /// The number of actions before shrinking.
@@ -45,7 +45,7 @@ pub struct Shrunk {
 }
 
 /// Takes the walk of `seed`. Returns none if it violates a property.
-pub fn run(seed: u64) -> Option<Coverage> {
+pub(crate) fn run(seed: u64) -> Option<Coverage> {
     let plan = Plan::of(WalkId::new(seed));
     if plan.has_clients() {
         walk(&store_model(plan), seed).ok()
@@ -56,7 +56,7 @@ pub fn run(seed: u64) -> Option<Coverage> {
 
 /// Returns a short counterexample; none unless the walk of `seed` violates a property. If its own is long, or
 /// has clients or changes of members, a later walk often has a plainer one.
-pub fn shrink(seed: u64) -> Option<Shrunk> {
+pub(crate) fn shrink(seed: u64) -> Option<Shrunk> {
     let rank = |shrunk: &Shrunk| {
         let plan = Plan::of(shrunk.walk);
         (plan.has_clients(), !plan.bounds.rosters.is_empty(), shrunk.counterexample.length)
@@ -82,7 +82,7 @@ fn shrink_one(seed: u64) -> Option<Shrunk> {
 }
 
 /// The model of a walk, for the explorer.
-pub fn search(walk: WalkId) -> Search {
+pub(crate) fn search(walk: WalkId) -> Search {
     let plan = Plan::of(walk);
     if plan.has_clients() {
         Search::new(Size::Full, store_model(plan))

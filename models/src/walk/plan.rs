@@ -9,13 +9,13 @@ use std::fmt;
 
 /// Identifies the model of a walk.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct WalkId {
+pub(crate) struct WalkId {
     pub seed: u64,
     /// A bit for each of [`SIMPLIFICATIONS`] that shrinking has applied.
     simplified: u16,
 }
 
-pub struct Plan {
+pub(super) struct Plan {
     pub bounds: Bounds,
     /// The calls of each client of the model `store`. Without any, the walk appends letters.
     pub scripts: Vec<Vec<Call>>,
@@ -38,18 +38,18 @@ const SIMPLIFICATIONS: [fn(&mut Bounds, &Bounds); 9] = [
 ];
 
 impl WalkId {
-    pub fn new(seed: u64) -> WalkId {
+    pub(crate) fn new(seed: u64) -> WalkId {
         WalkId { seed, simplified: 0 }
     }
 
     /// Reads the text of `Display`.
-    pub fn parse(text: &str) -> Option<WalkId> {
+    pub(crate) fn parse(text: &str) -> Option<WalkId> {
         let (seed, simplified) = text.split_once('.')?;
         Some(WalkId { seed: seed.parse().ok()?, simplified: simplified.parse().ok()? })
     }
 
     /// The walks with one more simplification.
-    pub fn simpler(self) -> impl Iterator<Item = WalkId> {
+    pub(crate) fn simpler(self) -> impl Iterator<Item = WalkId> {
         let all = (0..SIMPLIFICATIONS.len())
             .map(move |bit| WalkId { simplified: self.simplified | 1 << bit, ..self });
         all.filter(move |simpler| *simpler != self)
@@ -63,7 +63,7 @@ impl fmt::Display for WalkId {
 }
 
 impl Plan {
-    pub fn of(walk: WalkId) -> Plan {
+    pub(super) fn of(walk: WalkId) -> Plan {
         let random = &mut Rng::with_seed(walk.seed).fork();
         let has_clients = one_in(5, random);
         let default = Bounds::new(Budget::UNLIMITED);
@@ -78,16 +78,16 @@ impl Plan {
         Plan { bounds, scripts }
     }
 
-    pub fn has_clients(&self) -> bool {
+    pub(super) fn has_clients(&self) -> bool {
         !self.scripts.is_empty()
     }
 }
 
-pub fn one_in(count: u32, random: &mut Rng) -> bool {
+pub(super) fn one_in(count: u32, random: &mut Rng) -> bool {
     random.u32(..count) == 0
 }
 
-pub fn one_of<T: Copy, const N: usize>(values: [T; N], random: &mut Rng) -> T {
+pub(super) fn one_of<T: Copy, const N: usize>(values: [T; N], random: &mut Rng) -> T {
     values[random.usize(..N)]
 }
 

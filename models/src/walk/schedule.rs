@@ -8,7 +8,7 @@ use crate::cluster::{Action, Bounds, Choice, Machine, Shared, WalkedModel, World
 use fastrand::Rng;
 use quorate_core::protocol::{Envelope, Message, NodeId};
 
-pub struct Schedule {
+pub(super) struct Schedule {
     random: Rng,
     weights: Weights,
     choices_left: u32,
@@ -120,7 +120,7 @@ impl Weights {
 }
 
 impl Schedule {
-    pub fn draw(seed: u64, bounds: &Bounds) -> Schedule {
+    pub(super) fn draw(seed: u64, bounds: &Bounds) -> Schedule {
         let mut random = Rng::with_seed(!seed).fork();
         Schedule {
             weights: Weights::draw(bounds, &mut random),
@@ -136,7 +136,7 @@ impl Schedule {
     }
 
     /// Draws the fate of messages that a node has sent.
-    pub fn add(&mut self, sent: &[Shared<Envelope>]) {
+    pub(super) fn add(&mut self, sent: &[Shared<Envelope>]) {
         for envelope in sent {
             let is_late = self.random.f32() < self.weights.late_share;
             let sent = Sent {
@@ -171,7 +171,7 @@ impl Schedule {
 
     /// After a node has entered a roster, repeats the latest message of some kinds to it. These have another
     /// meaning there, but only until the next leader appears.
-    pub fn notice_rosters<M: Machine>(&mut self, before: &World<M>, after: &World<M>) {
+    pub(super) fn notice_rosters<M: Machine>(&mut self, before: &World<M>, after: &World<M>) {
         for replica in after.replicas() {
             let node = replica.config().node;
             let earlier = before.node(node).replica.as_ref();
@@ -189,7 +189,11 @@ impl Schedule {
     }
 
     /// Returns a possible action; none at the end of the walk.
-    pub fn choose<M: WalkedModel>(&mut self, model: &M, state: &M::State) -> Option<M::Action> {
+    pub(super) fn choose<M: WalkedModel>(
+        &mut self,
+        model: &M,
+        state: &M::State,
+    ) -> Option<M::Action> {
         self.choices_left = self.choices_left.checked_sub(1)?;
         let world = M::world(state);
         if let Some(action) = self.continue_rounds(world) {

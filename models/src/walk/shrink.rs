@@ -39,7 +39,7 @@ struct Shrinker<M: WalkedModel> {
 }
 
 /// Returns none unless the walk of `seed` violates a property.
-pub fn shrink<M: WalkedModel>(seed: u64, model_of: impl Fn(Plan) -> M) -> Option<Shrunk> {
+pub(super) fn shrink<M: WalkedModel>(seed: u64, model_of: impl Fn(Plan) -> M) -> Option<Shrunk> {
     let mut id = WalkId::new(seed);
     let model = model_of(Plan::of(id));
     let actions = walk(&model, seed).err()?;

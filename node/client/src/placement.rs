@@ -20,7 +20,7 @@ use crate::wire::first_word;
 
 /// The number of slots that keys are hashed into. It must never change; a later version may divide
 /// the slots differently among groups.
-pub const SLOTS: u32 = 1 << 14;
+pub(crate) const SLOTS: u32 = 1 << 14;
 
 /// The number of different priorities of nodes that joined later.
 const JOINED_PRIORITIES: u8 = 32;

@@ -74,7 +74,8 @@ pub struct Broken {
 /// The name of the property that a node can start again from any prefix of its records.
 pub const RECORDS_REPLAY: &str = "written records can be replayed";
 /// The name of the property that [`invariants::premature`] checks.
-pub const DURABLE_FIRST: &str = "no message is sent before the writes it depends on are durable";
+pub(crate) const DURABLE_FIRST: &str =
+    "no message is sent before the writes it depends on are durable";
 
 impl<M: StateMachine> Node<M> {
     /// Creates a node with a new replica and an empty disk.

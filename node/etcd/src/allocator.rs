@@ -24,7 +24,7 @@ static USES_MIMALLOC: AtomicBool = AtomicBool::new(false);
 struct Allocator;
 
 /// Chooses the allocator for a process that may use this memory.
-pub fn choose(memory_bytes: u64) {
+pub(crate) fn choose(memory_bytes: u64) {
     if memory_bytes >= memory::SMALL_BYTES {
         USES_MIMALLOC.store(true, Relaxed);
         memory::set_collector(|| mimalloc::collect(false));
@@ -33,7 +33,7 @@ pub fn choose(memory_bytes: u64) {
 
 /// Returns free memory to the system, again and again. mimalloc does that only while a program allocates much, so
 /// a node that is idle after a deletion would keep it.
-pub async fn release_free_memory() {
+pub(crate) async fn release_free_memory() {
     while USES_MIMALLOC.load(Relaxed) {
         tokio::time::sleep(INTERVAL).await;
         mimalloc::collect(false);

@@ -20,24 +20,24 @@
 //! A request of more than 60 kB between distant members takes two rounds of consensus, where etcd
 //! takes one: one for its parts, and one to join them.
 
-pub mod auth;
+pub(crate) mod auth;
 mod client;
-pub mod cluster;
+pub(crate) mod cluster;
 mod convert;
-pub mod election;
-pub mod kv;
-pub mod lease;
-pub mod lock;
-pub mod maintenance;
+pub(crate) mod election;
+pub(crate) mod kv;
+pub(crate) mod lease;
+pub(crate) mod lock;
+pub(crate) mod maintenance;
 mod reading;
-pub mod snapshot;
-pub mod watch;
+pub(crate) mod snapshot;
+pub(crate) mod watch;
 
-pub use client::Client;
+pub(crate) use client::Client;
 use futures_util::stream::BoxStream;
-pub use reading::ITEM_BYTES;
+pub(crate) use reading::ITEM_BYTES;
 
 use crate::error::Result;
 
 /// The requests or the responses of a call.
-pub type Messages<T> = BoxStream<'static, Result<T>>;
+pub(crate) type Messages<T> = BoxStream<'static, Result<T>>;

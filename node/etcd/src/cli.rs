@@ -27,13 +27,13 @@ use serde::{Deserialize, Serialize};
 use tracing::level_filters::LevelFilter;
 
 use crate::limits::{BCRYPT_COST, Sizes};
-pub use founding::{DEFAULT_TOKEN, Founding, Members};
+pub(crate) use founding::{DEFAULT_TOKEN, Founding, Members};
 
 /// The version of etcd that a node reports by default. kubeadm refuses an earlier one.
 const ETCD_VERSION: &str = "3.5.24";
 
 /// The ways to allow a port without certificates beyond loopback.
-pub const INSECURE: &str = "--insecure, or QUORATE_INSECURE=true";
+pub(crate) const INSECURE: &str = "--insecure, or QUORATE_INSECURE=true";
 
 /// etcd's settings that are on or off.
 const SWITCHES: [&str; 4] =
@@ -73,7 +73,7 @@ Exit codes:
 /// needs `kv upgrade` first.
 #[derive(Debug, Parser)]
 #[command(name = "quorate-etcd", version, after_help = AFTER_HELP, args_override_self = true)]
-pub struct Plan {
+pub(crate) struct Plan {
     #[command(flatten)]
     pub member: Option<Member>,
     /// The directory for all files of this member; created if it is missing [default: default.quorate, or
@@ -183,16 +183,16 @@ impl Plan {
         urls.iter().any(|url| url.port > 0 && urls.contains(&other(url)))
     }
 
-    pub fn sizes(&self) -> Sizes {
+    pub(crate) fn sizes(&self) -> Sizes {
         Sizes { steps: self.max_txn_ops as usize, request_bytes: self.max_request_bytes as usize }
     }
 
     /// As in etcd, zero stands for the default.
-    pub fn token_ttl(&self) -> Duration {
+    pub(crate) fn token_ttl(&self) -> Duration {
         Duration::from_secs(if self.auth_token_ttl == 0 { 300 } else { self.auth_token_ttl })
     }
 
-    pub fn bcrypt_cost(&self) -> u32 {
+    pub(crate) fn bcrypt_cost(&self) -> u32 {
         if (4..=31).contains(&self.bcrypt_cost) { self.bcrypt_cost } else { BCRYPT_COST }
     }
 }
@@ -206,7 +206,7 @@ fn version(text: &str) -> Result<String, &'static str> {
 
 /// The files for `https` URLs.
 #[derive(Clone, Debug, Args)]
-pub struct Tls {
+pub(crate) struct Tls {
     /// The certificate of this node, followed by its chain, as PEM. It is read again when it changes
     #[arg(long, value_name = "FILE", requires = "key_file")]
     #[arg(help_heading = ACCESS)]
@@ -309,7 +309,7 @@ const GUESSES: &[Guess] = &[
 ];
 
 /// The flags of [`Plan`], with the rules that its attributes cannot express.
-pub fn grammar() -> clap::Command {
+pub(crate) fn grammar() -> clap::Command {
     const OF_MEMBER: [&str; 3] = ["id", "cluster", "data"];
     let all_or_none = |grammar: clap::Command, name| {
         grammar.mut_arg(name, |flag| {
@@ -321,7 +321,7 @@ pub fn grammar() -> clap::Command {
 }
 
 /// Parses the command line, including the program's name.
-pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop> {
+pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop> {
     let mut grammar = grammar();
     let arguments = Vec::from_iter(arguments);
     let is_etcd = arguments.first().is_some_and(|program| Path::new(program).ends_with("etcd"));

@@ -29,7 +29,7 @@ use crate::cli::{Founding, Plan, Url};
 use crate::front::Names;
 use crate::sharing::{Arrival, Port, Sharing};
 use crate::start::Failure;
-pub use cluster_file::keep_addresses;
+pub(crate) use cluster_file::keep_addresses;
 use cluster_file::set_timing;
 use founder::Founder;
 use survivors::Survivors;
@@ -45,7 +45,7 @@ const FORMED: &str = "formed";
 const FILES: [&str; 5] = [CLUSTER_FILE, SECRET_FILE, CLIENT_SECRET_FILE, founder::FILE, FORMED];
 
 /// A node whose files exist.
-pub struct Opened {
+pub(crate) struct Opened {
     pub member: Member,
     pub names: Names,
     /// The port for peers, and whether it is open. Without one, datagrams have the address in the cluster file.
@@ -53,7 +53,7 @@ pub struct Opened {
 }
 
 /// Returns the node in the directory. If that is missing or empty, creates it first.
-pub fn open(plan: &Plan) -> Result<Opened, Failure> {
+pub(crate) fn open(plan: &Plan) -> Result<Opened, Failure> {
     let founding = &plan.founding;
     let names = Names { own: founding.name.clone(), ..Names::default() };
     if let Some(member) = plan.member.clone() {

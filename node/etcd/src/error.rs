@@ -6,7 +6,7 @@ use quorate_terminal::shortened;
 use tonic::{Code, Status};
 
 /// The result of a call.
-pub type Result<T> = std::result::Result<T, Error>;
+pub(crate) type Result<T> = std::result::Result<T, Error>;
 
 /// Why a call has failed.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -37,7 +37,7 @@ use pages::Pages;
 use source::Source;
 
 /// The word that selects this command.
-pub const NAME: &str = "export";
+pub(crate) const NAME: &str = "export";
 
 /// The most requests about leases in flight.
 const LEASES_IN_FLIGHT: usize = 32;
@@ -95,7 +95,7 @@ impl Plan {
 }
 
 /// Runs the command. `arguments`: the command line from [`NAME`] on.
-pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
+pub(crate) fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let plan = match usage::parse::<Plan>(&Vec::from_iter(arguments), &[]) {
         Ok(plan) => plan,
         Err(error) => return Stop::from(error).report(),

@@ -19,7 +19,7 @@ mod operator;
 mod pump;
 mod registry;
 mod renewals;
-pub mod seats;
+pub(crate) mod seats;
 mod state;
 mod upgrade;
 mod watchers;
@@ -40,16 +40,16 @@ use quorate_core::protocol::{Index, NodeId};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
-pub use budget::{Budget, Debt, Reserved, Share};
-pub use condition::Condition;
+pub(crate) use budget::{Budget, Debt, Reserved, Share};
+pub(crate) use condition::Condition;
 use expiry::Expiry;
 use leases::Leases;
-pub use mailbox::Mailbox;
-pub use members::{Members, Names};
-pub use pump::Sender;
+pub(crate) use mailbox::Mailbox;
+pub(crate) use members::{Members, Names};
+pub(crate) use pump::Sender;
 use pump::{Order, Request};
-pub use state::{ALARMS, State};
-pub use watchers::{Subscription, Watchers};
+pub(crate) use state::{ALARMS, State};
+pub(crate) use watchers::{Subscription, Watchers};
 
 use crate::error::{Error, Result};
 use crate::limits::Limits;
@@ -64,7 +64,7 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 /// What a member may take for a reply, besides the round trips.
 const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
-pub const CALL_BYTES: usize = 4 << 10;
+pub(crate) const CALL_BYTES: usize = 4 << 10;
 /// What a request counts in the budget while it waits for the leader, besides its bytes.
 const WAITING_BYTES: usize = 512;
 /// The pause of a call that waits for what no event reports.
@@ -72,13 +72,13 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// The replies that may have to wait for memory.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum ReplyClass {
+pub(crate) enum ReplyClass {
     Large,
     /// Larger than the budget of all replies.
     Oversized,
 }
 
-pub struct Front {
+pub(crate) struct Front {
     pub node: NodeId,
     /// See [`State::member_id`].
     member_id: AtomicU64,
@@ -128,11 +128,11 @@ pub struct Front {
 }
 
 /// The turn of a read that has waited for room. Later ones wait until it is dropped.
-pub type Turn<'a> = tokio::sync::MutexGuard<'a, ()>;
+pub(crate) type Turn<'a> = tokio::sync::MutexGuard<'a, ()>;
 
 impl Front {
     /// Starts the tasks of the front. `bound`: the address of the socket of its node.
-    pub fn start(
+    pub(crate) fn start(
         cluster: &Cluster,
         secret: Option<Secret>,
         (node, bound): (NodeId, SocketAddr),
@@ -199,47 +199,47 @@ impl Front {
     }
 
     /// Starts the task that raises a new cluster to level 2. `history_bytes`: the choice of the user.
-    pub fn upgrade_if_new(self: &Arc<Front>, history_bytes: Option<u64>) {
+    pub(crate) fn upgrade_if_new(self: &Arc<Front>, history_bytes: Option<u64>) {
         tokio::spawn(upgrade::run(self.clone(), history_bytes));
     }
 
     /// Ends all streams and connections, and waits for them for at most `grace`.
-    pub async fn stop(&self, grace: Duration) {
+    pub(crate) async fn stop(&self, grace: Duration) {
         self.condition.send_replace(Condition::Stopped);
         let _ = self.orders.send(Order::Stop);
         let _ = timeout(grace, self.condition.closed()).await;
     }
 
     /// Returns a recent state of this node, with its current leader. It may be at level 1.
-    pub fn state(&self) -> Arc<State> {
+    pub(crate) fn state(&self) -> Arc<State> {
         locked(&self.state).clone()
     }
 
-    pub fn member_id(&self) -> u64 {
+    pub(crate) fn member_id(&self) -> u64 {
         self.member_id.load(Ordering::Relaxed)
     }
 
-    pub fn is_removed(&self) -> bool {
+    pub(crate) fn is_removed(&self) -> bool {
         locked(&self.state).is_removed
     }
 
     /// The lowest quota of all members.
-    pub fn quota_bytes(&self) -> u64 {
+    pub(crate) fn quota_bytes(&self) -> u64 {
         self.members.quota_bytes()
     }
 
     /// Whether the alarm NOSPACE holds. All members with the same state agree on that.
-    pub fn is_full(&self, state: &State) -> bool {
+    pub(crate) fn is_full(&self, state: &State) -> bool {
         self.is_at_quota(state) || !state.is_removed && state.alarms().next().is_some()
     }
 
     /// Whether the store has reached the quota, or what the disks of the nodes can hold.
-    pub fn is_at_quota(&self, state: &State) -> bool {
+    pub(crate) fn is_at_quota(&self, state: &State) -> bool {
         !state.is_removed && (state.lacks_room || state.store.memory_bytes() >= self.quota_bytes())
     }
 
     /// Waits until a reply of this class may be built. The caller must hold no state meanwhile.
-    pub async fn await_room(&self, class: ReplyClass) -> Result<Turn<'_>> {
+    pub(crate) async fn await_room(&self, class: ReplyClass) -> Result<Turn<'_>> {
         let _waiting = self.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
         if class == ReplyClass::Oversized {
             return Ok(self.await_oversized(&self.replies).await);
@@ -253,7 +253,7 @@ impl Front {
 
     /// Waits for the turn of a response that is larger than its whole `budget`. The quota leaves memory for one
     /// oversized response, so replies and events take turns. The caller must hold no state meanwhile.
-    pub async fn await_oversized(&self, budget: &Budget) -> Turn<'_> {
+    pub(crate) async fn await_oversized(&self, budget: &Budget) -> Turn<'_> {
         let turn = self.oversized.lock().await;
         while !budget.has_room() || self.replies.is_overdrawn() || self.events.is_overdrawn() {
             sleep(PAUSE).await;
@@ -262,7 +262,7 @@ impl Front {
     }
 
     /// As [`Front::state`], with all entries that this node has applied.
-    pub async fn latest(&self) -> Result<Arc<State>> {
+    pub(crate) async fn latest(&self) -> Result<Arc<State>> {
         match (self.mailbox.applied(), self.state()) {
             (applied, state) if state.applied >= applied => Ok(state),
             (applied, _) => Box::pin(self.await_state(applied)).await,
@@ -270,18 +270,18 @@ impl Front {
     }
 
     /// The time since the last turn of the node's loop.
-    pub fn silence(&self) -> Duration {
+    pub(crate) fn silence(&self) -> Duration {
         self.mailbox.silence()
     }
 
     /// Returns the header of a response.
-    pub fn header(&self, state: &State, revision: Revision) -> Option<ResponseHeader> {
+    pub(crate) fn header(&self, state: &State, revision: Revision) -> Option<ResponseHeader> {
         let (cluster_id, member_id) = (ClusterId::number(state.cluster_id), self.member_id());
         Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
     }
 
     /// Returns the latest state of this node at level 2, with every write that it has acknowledged.
-    pub async fn local(&self) -> Result<Arc<State>> {
+    pub(crate) async fn local(&self) -> Result<Arc<State>> {
         self.caught_up().await?;
         if self.is_removed() {
             return Err(Error::Removed);
@@ -291,20 +291,20 @@ impl Front {
     }
 
     /// Returns a state at level 2 that has every write that was acknowledged before this call.
-    pub async fn confirmed(&self) -> Result<Arc<State>> {
+    pub(crate) async fn confirmed(&self) -> Result<Arc<State>> {
         self.caught_up().await?;
         self.barrier().await
     }
 
     /// Runs an operation exactly once. Returns its receipt, and a state that may lack its effect: see
     /// [`Front::reach`].
-    pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
+    pub(crate) async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
         self.propose_checked(operation, None, Sender::Client { connection: 0, deadline: None })
             .await
     }
 
     /// As [`Front::propose`], with the state on which its rights were checked.
-    pub async fn propose_checked(
+    pub(crate) async fn propose_checked(
         &self,
         operation: &Operation<'_>,
         check: Option<Check>,
@@ -386,7 +386,7 @@ impl Front {
 
     /// Returns `state` if it has `applied` entries, and otherwise waits for one that has. As in etcd, a node that lags
     /// may take longer than the timeout, while it applies entries.
-    pub async fn reach(&self, applied: Index, mut state: Arc<State>) -> Result<Arc<State>> {
+    pub(crate) async fn reach(&self, applied: Index, mut state: Arc<State>) -> Result<Arc<State>> {
         if state.applied >= applied {
             return Ok(state);
         }
@@ -415,7 +415,7 @@ impl Front {
     }
 
     /// As [`Front::confirmed`], at any level.
-    pub async fn barrier(&self) -> Result<Arc<State>> {
+    pub(crate) async fn barrier(&self) -> Result<Arc<State>> {
         let (receipt, state) = self.request(Request::Barrier, 0, Share::Small).await?;
         self.reach(receipt.applied, state).await
     }
@@ -465,7 +465,7 @@ impl Front {
 
     /// Waits for level 2. After a start it also waits for a barrier, as etcd does: while the node applies its
     /// log again, its revisions would go back.
-    pub async fn caught_up(&self) -> Result<()> {
+    pub(crate) async fn caught_up(&self) -> Result<()> {
         match self.has_caught_up.load(Ordering::Acquire) {
             true => Ok(()),
             false => Box::pin(self.catch_up()).await,
@@ -498,6 +498,6 @@ fn encoded(operation: &Operation<'_>, check: Option<Check>) -> Vec<u8> {
 }
 
 /// Locks a mutex. None is ever poisoned, because a panic ends the program.
-pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("a panic ends the program")
 }

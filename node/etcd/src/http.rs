@@ -14,12 +14,12 @@ mod metrics;
 mod pieces;
 mod quantum;
 mod routes;
-pub mod tls;
+pub(crate) mod tls;
 mod upload;
 
-pub use connections::Connections;
-pub use listener::{Listener, Scope};
-pub use tls::Tls;
+pub(crate) use connections::Connections;
+pub(crate) use listener::{Listener, Scope};
+pub(crate) use tls::Tls;
 
 type Request = http::Request<hyper::body::Incoming>;
 type Response = http::Response<tonic::body::Body>;

@@ -43,16 +43,16 @@ const BASE_BYTES: u64 = 32 << 20;
 /// The files that the node keeps for itself: segments, snapshots, sockets and certificates.
 const OWN_FILES: u64 = 96;
 /// The connections to the ports for metrics. They have their own count, so that probes work beside any clients.
-pub const METRICS_CONNECTIONS: usize = 24;
+pub(crate) const METRICS_CONNECTIONS: usize = 24;
 /// The lowest limit of open files at which a node starts.
-pub const FILES_MIN: u64 = OWN_FILES + METRICS_CONNECTIONS as u64 + 8;
+pub(crate) const FILES_MIN: u64 = OWN_FILES + METRICS_CONNECTIONS as u64 + 8;
 
 /// As in etcd.
-pub const BCRYPT_COST: u32 = 10;
+pub(crate) const BCRYPT_COST: u32 = 10;
 
 /// The limits of one request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Sizes {
+pub(crate) struct Sizes {
     /// The compares of a transaction, and the steps of each branch.
     pub steps: usize,
     /// The size of a write.
@@ -60,16 +60,16 @@ pub struct Sizes {
 }
 
 impl Sizes {
-    pub const OF_ETCD: Sizes = Sizes { steps: STEPS_MAX, request_bytes: 1536 << 10 };
+    pub(crate) const OF_ETCD: Sizes = Sizes { steps: STEPS_MAX, request_bytes: 1536 << 10 };
 
     /// The largest message of gRPC, as in etcd.
-    pub fn message_bytes(self) -> usize {
+    pub(crate) fn message_bytes(self) -> usize {
         self.request_bytes + (512 << 10)
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     pub sizes: Sizes,
     /// The logarithm of the work for a new password.
     pub bcrypt_cost: u32,
@@ -91,7 +91,7 @@ pub struct Limits {
 
 impl Limits {
     /// Returns the limits of a process that may use this memory and open this many files.
-    pub fn of(memory_bytes: u64, files: u64) -> Limits {
+    pub(crate) fn of(memory_bytes: u64, files: u64) -> Limits {
         let share =
             |fraction: u64, bytes_max: u64| (memory_bytes / fraction).clamp(8 << 20, bytes_max);
         let connections_bytes = share(6, 10_000 * CONNECTION_BYTES);

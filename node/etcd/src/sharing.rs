@@ -33,7 +33,7 @@ use crate::http::tls::{certified_hosts, connector, server_name, unverified_conne
 use crate::start::Failure;
 use caller::Caller;
 use offer::Places;
-pub use offer::{Invitation, Offer, Origin};
+pub(crate) use offer::{Invitation, Offer, Origin};
 
 const NONE: &str = "none";
 const OTHER: &str = "other";
@@ -47,7 +47,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 const WARNING_PAUSE: Duration = Duration::from_secs(5);
 
 /// The port of this member, open or not.
-pub struct Port {
+pub(crate) struct Port {
     pub address: SocketAddr,
     /// The files to accept members, and those to connect to them.
     pub tls: Option<[cli::Tls; 2]>,
@@ -55,7 +55,7 @@ pub struct Port {
 }
 
 /// An open [`Port`]. It closes when this is dropped.
-pub struct Sharing {
+pub(crate) struct Sharing {
     cluster: String,
     /// The address of the port. Requests come from it, because the others compare it with the peer URL.
     source: IpAddr,
@@ -66,7 +66,7 @@ pub struct Sharing {
 
 /// Why a member has no secret.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Arrival {
+pub(crate) enum Arrival {
     /// Its flags describe a new cluster.
     Founds {
         may_draw: bool,
@@ -75,20 +75,20 @@ pub enum Arrival {
 }
 
 /// What a member gets.
-pub enum Shared {
+pub(crate) enum Shared {
     Secret(String),
     Invitation(Invitation),
 }
 
 impl Port {
     /// Whether both sides of a connection must show a certificate.
-    pub fn checks_peers(&self) -> bool {
+    pub(crate) fn checks_peers(&self) -> bool {
         self.tls.as_ref().is_some_and(|[own, _]| own.trusted_ca_file.is_some())
     }
 
     /// Keeps the port open while a founder may lack the secret, or a member is awaited. With peer
     /// certificates, the port always stays open.
-    pub async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
+    pub(crate) async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
         let checks_peers = self.checks_peers();
         let mut has_warned = false;
         let mut is_recorded = self.offer.formed.exists();
@@ -127,7 +127,7 @@ impl Port {
         }
     }
 
-    pub fn open(&self) -> Result<Sharing, Failure> {
+    pub(crate) fn open(&self) -> Result<Sharing, Failure> {
         let (address, tls, offer) = (self.address, &self.tls, self.offer.clone());
         let (mut acceptor, mut connecting) = (None, None);
         if let Some([own, cli::Tls { cert_file, key_file, trusted_ca_file, .. }]) = &tls {
@@ -165,7 +165,7 @@ impl Port {
 
 impl Sharing {
     /// Waits until a member sends the secret. Returns `None` if this one may draw it, and no member has one.
-    pub fn fetch(
+    pub(crate) fn fetch(
         &self,
         own: &Url,
         others: &[(String, Url)],

@@ -16,8 +16,8 @@ use quorate_core::kv::mvcc::Revision;
 
 use crate::users::{ROLE, USER};
 
-pub use read::Snapshot;
-pub use write::Layout;
+pub(crate) use read::Snapshot;
+pub(crate) use write::Layout;
 
 const KEYS: &str = "key";
 const LEASES: &str = "lease";

@@ -29,17 +29,17 @@ const GRACE: Duration = Duration::from_secs(1);
 const OTHER_THREADS: usize = 3 + passwords::THREADS;
 
 /// Why the program ends, and its exit code.
-pub struct Failure {
+pub(crate) struct Failure {
     pub message: String,
     pub code: u8,
 }
 
 impl Failure {
-    pub fn arguments(message: String) -> Failure {
+    pub(crate) fn arguments(message: String) -> Failure {
         Failure { message, code: BAD_ARGUMENTS }
     }
 
-    pub fn machine(message: String) -> Failure {
+    pub(crate) fn machine(message: String) -> Failure {
         Failure { message, code: 1 }
     }
 }
@@ -51,7 +51,7 @@ impl From<server::Failure> for Failure {
 }
 
 /// Runs until SIGTERM or SIGINT.
-pub fn run(plan: &Plan) -> Result<(), Failure> {
+pub(crate) fn run(plan: &Plan) -> Result<(), Failure> {
     // All that can be wrong on the command line comes before the first change of a file.
     let tls = Tls::load(&plan.tls).map_err(Failure::arguments)?.map(Arc::new);
     let limits = limits(plan)?;

@@ -13,7 +13,7 @@ use tracing::warn;
 use crate::front::Front;
 
 /// As etcd, waits until the cluster has a quorum.
-pub async fn notify_when_ready(front: Arc<Front>) {
+pub(crate) async fn notify_when_ready(front: Arc<Front>) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     while front.barrier().await.is_err() && !front.is_removed() {
         tokio::time::sleep(Duration::from_millis(100)).await;

@@ -19,14 +19,14 @@ use std::path::{Path, PathBuf};
 const MODE: u32 = 0o600;
 
 /// The names of an incomplete file. Dropping it removes the temporary one.
-pub struct Draft {
+pub(crate) struct Draft {
     target: PathBuf,
     temporary: Option<PathBuf>,
 }
 
 impl Draft {
     /// Creates an empty file that is to become `target`. Fails if `target` exists.
-    pub fn create(target: &Path) -> io::Result<(Draft, File)> {
+    pub(crate) fn create(target: &Path) -> io::Result<(Draft, File)> {
         // Refuse `a/` and `a/.`, for which `file_name` returns `a`.
         let whole = target.as_os_str().as_bytes();
         if !target.file_name().is_some_and(|name| whole.ends_with(name.as_bytes())) {
@@ -45,7 +45,7 @@ impl Draft {
     }
 
     /// Gives `file`, which must be synced, its name durably. Fails if the name was taken meanwhile.
-    pub fn publish(self, file: &File) -> io::Result<()> {
+    pub(crate) fn publish(self, file: &File) -> io::Result<()> {
         let target = &self.target;
         let linked = match &self.temporary {
             None => linkat(CWD, link_to(file), CWD, target, AtFlags::SYMLINK_FOLLOW)

@@ -15,7 +15,8 @@ use crate::placement::Table;
 use crate::protocol::StateMachine;
 use crate::wire::Reply;
 use quorate_client::reserved::PREFIX;
-pub use quorate_client::reserved::{REFUSAL, forbids, is_key, is_restorer, value};
+pub use quorate_client::reserved::{REFUSAL, is_key, value};
+pub(crate) use quorate_client::reserved::{forbids, is_restorer};
 
 /// The key in a cluster with one group.
 pub const KEY: &[u8] = b"\0\xffrestore\0\0";
@@ -51,7 +52,7 @@ pub fn owner_in(value: &[u8]) -> Option<u64> {
 
 /// Whether the mark of a store at level 2 is a key of a user, which release 0.4 allowed. A restore compacts the store
 /// just before it creates its mark, and no client can do so afterwards. Keys from level 1 have the revision 1.
-pub fn is_of_a_user(store: &Store) -> bool {
+pub(crate) fn is_of_a_user(store: &Store) -> bool {
     let Some(view) = store.view() else { return false };
     view.get(KEY).is_some_and(|mark| mark.stamp().created - 1 > view.floor().max(0))
 }

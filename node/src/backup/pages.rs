@@ -66,12 +66,12 @@ pub fn put(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
 }
 
 /// All leases, with their seconds.
-pub fn all_leases<'a>(view: &View<'a>) -> impl Iterator<Item = (LeaseId, u64)> + use<'a> {
+pub(crate) fn all_leases<'a>(view: &View<'a>) -> impl Iterator<Item = (LeaseId, u64)> + use<'a> {
     view.leases_from(Index::ZERO).map(|(id, lease)| (id, lease.ttl_s))
 }
 
 /// Appends the leases that `from` requests to `page`.
-pub fn put_leases(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
+pub(crate) fn put_leases(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
     let skipped = from.first_chunk().map_or(0, |count| u64::from_le_bytes(*count));
     for (LeaseId(id), ttl_s) in
         all_leases(view).skip(skipped as usize).take(BLOCK_BYTES / LEASE_BYTES)
@@ -81,7 +81,7 @@ pub fn put_leases(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
 }
 
 /// The items of the registry for users and roles, as a block of pairs.
-pub fn all_users(view: &View<'_>) -> Vec<u8> {
+pub(crate) fn all_users(view: &View<'_>) -> Vec<u8> {
     let mut block = Vec::new();
     let fields = view.registry().starting_with(USERS).flat_map(<[_; 2]>::from);
     fields.for_each(|field| put_bytes(&mut block, field));
@@ -89,7 +89,7 @@ pub fn all_users(view: &View<'_>) -> Vec<u8> {
 }
 
 /// Appends the bytes of the users that `from` requests to `page`.
-pub fn put_users(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
+pub(crate) fn put_users(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
     let skipped = from.first_chunk().map_or(0, |count| u64::from_le_bytes(*count));
     page.extend(all_users(view).into_iter().skip(skipped as usize).take(BLOCK_BYTES));
 }

@@ -3,7 +3,7 @@
 use quorate_terminal::usage::{DASHED_OPERAND, Guess, SURPLUS};
 
 #[rustfmt::skip]
-pub const OF_KV: &[Guess] = &[
+pub(crate) const OF_KV: &[Guess] = &[
     ("", "set write add insert update store create", "use `kv put KEY VALUE`"),
     ("", "read fetch show cat exists", "use `kv get KEY`"),
     ("", "rm remove unset erase", "use `kv delete KEY`"),
@@ -37,7 +37,7 @@ pub const OF_KV: &[Guess] = &[
 const NEEDS_ETCD: &str = "that needs etcd's API: run quorate-etcd, and use etcdctl";
 
 #[rustfmt::skip]
-pub const OF_NODE: &[Guess] = &[
+pub(crate) const OF_NODE: &[Guess] = &[
     ("", "run start serve server",
         "a node needs no command: `quorate-node --id ID --cluster FILE --data DIR`"),
     ("", "new create setup bootstrap", "use `quorate-node init`"),

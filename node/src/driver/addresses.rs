@@ -15,7 +15,7 @@ const MISSED_MAX: u32 = 2;
 
 /// The addresses at which another node may run.
 #[derive(Clone, Default)]
-pub struct Addresses {
+pub(super) struct Addresses {
     /// The address in use.
     current: Option<SocketAddr>,
     /// The latest echo from `current`.
@@ -30,7 +30,7 @@ pub struct Addresses {
 
 /// The reply to a probe.
 #[derive(Clone, Copy)]
-pub struct Echo {
+pub(super) struct Echo {
     /// The time at which the probe was sent.
     pub sent: Instant,
     /// Whether the reply came from a disk that a roster lists. A replaced disk may still run at the old
@@ -40,27 +40,27 @@ pub struct Echo {
 
 impl Addresses {
     /// Returns the address to send to; none if no address is known.
-    pub fn current(&self) -> Option<SocketAddr> {
+    pub(super) fn current(&self) -> Option<SocketAddr> {
         self.current
     }
 
     /// Whether the node may run at `address`.
-    pub fn contains(&self, address: SocketAddr) -> bool {
+    pub(super) fn contains(&self, address: SocketAddr) -> bool {
         self.all().any(|known| known == address)
     }
 
     /// Whether several addresses are known.
-    pub fn has_choice(&self) -> bool {
+    pub(crate) fn has_choice(&self) -> bool {
         self.all().any(|address| Some(address) != self.current)
     }
 
     /// Returns when a probe last reached the listed disk at the address in use.
-    pub fn confirmed(&self) -> Option<Instant> {
+    pub(super) fn confirmed(&self) -> Option<Instant> {
         self.echo.filter(|echo| echo.is_listed).map(|echo| echo.sent)
     }
 
     /// Sets the address in the roster. A new one is used at once: the cluster has just decided on it.
-    pub fn set_listed(&mut self, listed: Option<SocketAddr>) {
+    pub(crate) fn set_listed(&mut self, listed: Option<SocketAddr>) {
         if std::mem::replace(&mut self.listed, listed) != listed {
             self.select(listed.or(self.written.first().copied()));
         }
@@ -68,7 +68,7 @@ impl Addresses {
 
     /// Sets the addresses in the cluster file. The address in use stays if an echo has confirmed it, or if
     /// the roster lists it.
-    pub fn set_written(&mut self, written: Vec<SocketAddr>) {
+    pub(super) fn set_written(&mut self, written: Vec<SocketAddr>) {
         let is_kept = |current| self.listed == Some(current) || written.contains(&current);
         if self.echo.is_none() && !self.current.is_some_and(is_kept) {
             self.select(written.first().copied());
@@ -77,7 +77,7 @@ impl Addresses {
     }
 
     /// Records the source of an authentic packet. Returns whether the address is new.
-    pub fn see(&mut self, source: SocketAddr) -> bool {
+    pub(super) fn see(&mut self, source: SocketAddr) -> bool {
         let is_new = !self.contains(source);
         if is_new {
             self.seen.insert(0, source);
@@ -89,7 +89,12 @@ impl Addresses {
 
     /// Returns the addresses to probe now: none if there is no choice, unless `always` is set; otherwise the
     /// one in use, and the others if that one is in doubt. `interval`: the time between two calls.
-    pub fn to_probe(&self, always: bool, now: Instant, interval: Duration) -> Vec<SocketAddr> {
+    pub(crate) fn to_probe(
+        &self,
+        always: bool,
+        now: Instant,
+        interval: Duration,
+    ) -> Vec<SocketAddr> {
         if !always && !self.has_choice() {
             return Vec::new();
         }
@@ -104,7 +109,7 @@ impl Addresses {
     }
 
     /// Handles an echo of a probe to `address`. Returns whether the address in use has changed.
-    pub fn echoed(&mut self, address: SocketAddr, echo: Echo, interval: Duration) -> bool {
+    pub(super) fn echoed(&mut self, address: SocketAddr, echo: Echo, interval: Duration) -> bool {
         let is_current = self.current == Some(address);
         let is_better = self.echo.is_none_or(|best| match is_current {
             true => echo.sent >= best.sent,

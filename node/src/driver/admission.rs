@@ -54,7 +54,7 @@ const RENEWAL: Duration = Duration::from_secs(60);
 
 /// The disks and versions that this node and the other members have recorded for each other.
 #[derive(Clone)]
-pub struct Admission {
+pub(crate) struct Admission {
     /// The content of the identity file.
     durable: Stored,
     /// The next content of the identity file.
@@ -132,7 +132,7 @@ impl Admission {
     /// [`Admission::set_members`] next.
     ///
     /// [`DataDir::record_start`]: crate::identity::DataDir::record_start
-    pub fn new(
+    pub(crate) fn new(
         stored: Stored,
         peers: impl Iterator<Item = NodeId>,
         wait: Duration,
@@ -164,7 +164,7 @@ impl Admission {
     }
 
     /// Sets the members of each group that has a replica on this node.
-    pub fn set_members(&mut self, groups: Vec<Members>) {
+    pub(crate) fn set_members(&mut self, groups: Vec<Members>) {
         let Record { peers, joined, .. } = &mut self.wanted.record;
         let listed = || groups.iter().flat_map(Members::list);
         for Member { node, disk, .. } in listed() {
@@ -197,7 +197,7 @@ impl Admission {
 
     /// Handles a sign of life of another node. Until this node takes part, it introduces itself also to nodes
     /// that no group lists: they may be later members, and know a later version of its directory.
-    pub fn meet(&mut self, node: NodeId) {
+    pub(crate) fn meet(&mut self, node: NodeId) {
         if self.wanted.record.is_admitted && !self.takes_part && !self.peers.contains_key(&node) {
             self.peers.insert(node, Peer { is_awaited: true, ..Peer::default() });
             self.next_introduction = None;
@@ -205,13 +205,13 @@ impl Admission {
     }
 
     /// Repeats the introductions that have no reply without the usual pause.
-    pub fn introduce_at_once(&mut self) {
+    pub(crate) fn introduce_at_once(&mut self) {
         self.next_introduction = None;
     }
 
     /// Handles an introduction: records it, or keeps it to pass it on. `sender`, `boot`, `cluster_id`: from
     /// the header of the packet; the id must not differ from that of this node.
-    pub fn receive(
+    pub(crate) fn receive(
         &mut self,
         (sender, boot, cluster_id): (NodeId, u64, Option<ClusterId>),
         introduction: Introduction,
@@ -344,7 +344,7 @@ impl Admission {
     /// Updates what this node records, and whether it takes part, after introductions and writes.
     /// `random`: a new random number from the operating system, for the next version. A generator would repeat
     /// its numbers in a clone of the machine.
-    pub fn act(&mut self, now: Instant, random: impl FnOnce() -> u32) {
+    pub(crate) fn act(&mut self, now: Instant, random: impl FnOnce() -> u32) {
         if !self.wanted.record.is_admitted && self.has_formed() {
             self.wanted.record.is_admitted = true;
             self.is_changed = true;
@@ -378,7 +378,7 @@ impl Admission {
     }
 
     /// Whether this node may take part in the group of these members. Once true, it stays true.
-    pub fn takes_part_in(&self, members: &Members) -> bool {
+    pub(crate) fn takes_part_in(&self, members: &Members) -> bool {
         self.takes_part && self.is_accepted(members)
     }
 
@@ -441,7 +441,7 @@ impl Admission {
 
     /// Returns the next content of the identity file, if it has to be written. Once it is durable,
     /// call [`Admission::written`] with it.
-    pub fn take_write(&mut self) -> Option<Stored> {
+    pub(crate) fn take_write(&mut self) -> Option<Stored> {
         let is_due = self.is_changed && !self.is_writing;
         is_due.then(|| {
             (self.is_changed, self.is_writing) = (false, true);
@@ -450,13 +450,13 @@ impl Admission {
     }
 
     /// Records that the identity file has this content.
-    pub fn written(&mut self, stored: Stored) {
+    pub(crate) fn written(&mut self, stored: Stored) {
         self.durable = stored;
         self.is_writing = false;
     }
 
     /// Passes the introductions that are due to `send`, each with its receiver.
-    pub fn send(&mut self, now: Instant, mut send: impl FnMut(NodeId, Introduction)) {
+    pub(crate) fn send(&mut self, now: Instant, mut send: impl FnMut(NodeId, Introduction)) {
         let is_due = self.next_introduction.is_none_or(|due| now >= due);
         if is_due {
             self.next_introduction = Some(now + REPEAT);
@@ -513,37 +513,37 @@ impl Admission {
 
     /// Whether the node takes part although another member has recorded a later version of its
     /// directory. Then it must stop.
-    pub fn is_superseded(&self) -> bool {
+    pub(crate) fn is_superseded(&self) -> bool {
         self.takes_part && self.is_outdated
     }
 
     /// Whether this data directory belongs to a founder.
-    pub fn is_founder(&self) -> bool {
+    pub(crate) fn is_founder(&self) -> bool {
         self.durable.record.is_founder
     }
 
     /// Returns the id of this node.
-    pub fn node(&self) -> NodeId {
+    pub(crate) fn node(&self) -> NodeId {
         self.durable.record.node()
     }
 
     /// Returns the id of the cluster; none until it has formed, or has listed this directory.
-    pub fn cluster_id(&self) -> Option<ClusterId> {
+    pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
         self.wanted.cluster_id
     }
 
     /// Returns the number of this data directory.
-    pub fn disk(&self) -> DiskId {
+    pub(crate) fn disk(&self) -> DiskId {
         self.durable.record.disk
     }
 
     /// Returns the confirmed disks of the other founders; none if this node is not a founder.
-    pub fn recorded(&self) -> impl Iterator<Item = (NodeId, DiskId)> + '_ {
+    pub(crate) fn recorded(&self) -> impl Iterator<Item = (NodeId, DiskId)> + '_ {
         self.durable.record.confirmed_disks()
     }
 
     /// Returns the members for which this node waits, because they have recorded no disk for it.
-    pub fn silent(&self) -> Vec<NodeId> {
+    pub(crate) fn silent(&self) -> Vec<NodeId> {
         let has_replied =
             |peer: &Peer| peer.reported.is_some() || self.is_guest() && peer.takes_part;
         let is_silent = |peer: &Peer| !self.takes_part && !has_replied(peer);
@@ -552,7 +552,7 @@ impl Admission {
 
     /// Returns the members that have recorded another directory for this node, or a later version
     /// of this one.
-    pub fn rejecting(&self) -> Vec<NodeId> {
+    pub(crate) fn rejecting(&self) -> Vec<NodeId> {
         let rejects = |peer: &Peer| peer.reported.is_some_and(|own| self.is_rejected_by(own));
         self.peers.iter().filter(|(_, peer)| rejects(peer)).map(|(node, _)| *node).collect()
     }

@@ -17,7 +17,7 @@ use crate::protocol::Config;
 use crate::wire::Shortage;
 
 /// The size of the reserve. The other margins of the disk follow from it.
-pub const RESERVE_BYTES: u64 = 8 << 20;
+pub(crate) const RESERVE_BYTES: u64 = 8 << 20;
 /// The log has room for the size of the reserve, and this fraction of the data. With less, a node would mainly save
 /// snapshots.
 const LOG_ROOM_FRACTION: u64 = 8;
@@ -34,7 +34,7 @@ const HEADROOM_BYTES: u64 = 32 << 20;
 
 /// What a node has.
 #[derive(Clone, Copy, Debug)]
-pub struct Budget {
+pub(crate) struct Budget {
     pub memory_bytes: u64,
     pub reserve_bytes: u64,
     pub volume: Volume,
@@ -55,7 +55,7 @@ pub struct Volume {
 
 /// What all groups of a node use.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Load {
+pub(crate) struct Load {
     /// The files of the log, the applied entries in them, and the zeros after them.
     pub log_bytes: u64,
     pub entries_bytes: u64,
@@ -79,7 +79,7 @@ pub struct Load {
 
 /// What a budget allows under a load.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Allowance {
+pub(crate) struct Allowance {
     pub shortage: Option<Shortage>,
     pub keeps_history: bool,
     /// By how much the log may grow beside the next snapshots; none if those do not fit.
@@ -108,21 +108,21 @@ impl Volume {
 
 impl Budget {
     /// The smallest size that counts on the disk.
-    pub fn step_bytes(&self) -> u64 {
+    pub(crate) fn step_bytes(&self) -> u64 {
         self.reserve_bytes / 32
     }
 
     /// The part of the reserve that is kept for promises and starts.
-    pub fn kept_bytes(&self) -> u64 {
+    pub(crate) fn kept_bytes(&self) -> u64 {
         self.reserve_bytes / 8
     }
 
     /// The room that puts leave beside the reserve, for those that are under way.
-    pub fn margin_bytes(&self) -> u64 {
+    pub(crate) fn margin_bytes(&self) -> u64 {
         self.reserve_bytes / 2
     }
 
-    pub fn assess(&self, load: &Load) -> Allowance {
+    pub(crate) fn assess(&self, load: &Load) -> Allowance {
         let Budget { reserve_bytes, volume, measured, .. } = *self;
         let (kept_bytes, margin_bytes) = (self.kept_bytes(), self.margin_bytes());
         let taken_bytes = load.sealed_bytes - measured.written_bytes;
@@ -200,7 +200,7 @@ impl Budget {
 
     /// Whether the logs of all groups together have more entries than their snapshots justify. A restart would
     /// take long, and a peer would stage them all.
-    pub fn has_long_logs(&self, load: &Load) -> bool {
+    pub(crate) fn has_long_logs(&self, load: &Load) -> bool {
         load.entries_bytes > log_bytes_max(self.memory_bytes) + load.live_bytes / 2 * 3
     }
 }
@@ -211,13 +211,13 @@ pub fn log_bytes_max(memory_bytes: u64) -> u64 {
 }
 
 /// Returns the size of the writes after which earlier entries are unloaded.
-pub fn loaded_bytes(memory_bytes: u64) -> u64 {
+pub(crate) fn loaded_bytes(memory_bytes: u64) -> u64 {
     (log_bytes_max(memory_bytes) / FRACTION).min(8 << 20)
 }
 
 /// Returns the bounds for the history of a node. `chosen_bytes`: the setting of the user, without which the size of the
 /// cluster holds, as far as it fits.
-pub fn history_bounds(chosen_bytes: Option<u64>, memory_bytes: u64) -> HistoryBounds {
+pub(crate) fn history_bounds(chosen_bytes: Option<u64>, memory_bytes: u64) -> HistoryBounds {
     let fitting_bytes = (memory_bytes / FRACTION).max(LOG_BYTES_MIN);
     HistoryBounds {
         min_bytes: chosen_bytes.unwrap_or(0),
@@ -226,13 +226,13 @@ pub fn history_bounds(chosen_bytes: Option<u64>, memory_bytes: u64) -> HistoryBo
 }
 
 /// Returns the memory that data may take before the process is about to end.
-pub fn usable_bytes(memory_bytes: u64) -> u64 {
+pub(crate) fn usable_bytes(memory_bytes: u64) -> u64 {
     let fraction_bytes = memory_bytes / FRACTION;
     memory_bytes - HEADROOM_BYTES.clamp(fraction_bytes, 2 * fraction_bytes)
 }
 
 /// Lowers the limits of the logs to their share of the memory. Replicas need not agree on them.
-pub fn fit_logs(configs: &mut [Config], memory_bytes: u64) {
+pub(crate) fn fit_logs(configs: &mut [Config], memory_bytes: u64) {
     let share_bytes = log_bytes_max(memory_bytes);
     let undecided_bytes = (share_bytes / 2 / configs.len() as u64).max(UNDECIDED_BYTES_MIN);
     for config in configs {

@@ -31,34 +31,34 @@ use crate::wire::MESSAGE_BYTES_MAX;
 ///
 /// It is far above the number of sessions. A client whose address was replaced sends its next write twice, unless it
 /// has been idle for a second. If its session was evicted too, the outcome of that write would be unknown.
-pub const CLIENTS_MAX: usize = 16_384;
+pub(crate) const CLIENTS_MAX: usize = 16_384;
 /// The size of an address with its keys, its window, and its permanent buffers.
 const CLIENT_BYTES: usize = 5 << 10;
 
 /// The largest number of reads that wait for a reply. Older ones get no reply, so their clients
 /// repeat them.
-pub const CALLERS_MAX: usize = 1 << 18;
+pub(crate) const CALLERS_MAX: usize = 1 << 18;
 /// The memory for a request that waits for a reply, and for a reply without a value.
 const CALLER_BYTES: usize = 112;
 
 /// The limit for the writes that wait in the throttles of all groups.
-pub const QUEUED_WRITES_BYTES_MAX: usize = 16 << 20;
+pub(crate) const QUEUED_WRITES_BYTES_MAX: usize = 16 << 20;
 /// The limit for the incomplete requests of all clients.
-pub const INCOMPLETE_BYTES_MAX: usize = 56 << 20;
+pub(crate) const INCOMPLETE_BYTES_MAX: usize = 56 << 20;
 
 /// The limit for replies that wait to be sent: values, reports, tables, and small replies behind
 /// them.
-pub const REPLY_BYTES_MAX: usize = 32 << 20;
+pub(crate) const REPLY_BYTES_MAX: usize = 32 << 20;
 /// The size of a reply without a value.
-pub const SMALL_REPLY_BYTES: usize = 24;
+pub(crate) const SMALL_REPLY_BYTES: usize = 24;
 /// After sending this many bytes of large replies, a node handles new messages before it sends more.
-pub const FLUSH_BYTES: usize = 1 << 19;
+pub(crate) const FLUSH_BYTES: usize = 1 << 19;
 /// The large replies of one client can use at most this fraction of the free bytes: 1/32. A stream with a large
 /// window gets up to six times as much.
-pub const REPLY_SHARE: usize = 32;
+pub(crate) const REPLY_SHARE: usize = 32;
 
 /// The largest number of log lines that wait to be written.
-pub const LOG_LINES_MAX: usize = 1 << 13;
+pub(crate) const LOG_LINES_MAX: usize = 1 << 13;
 /// The size of a long log line.
 const LOG_LINE_BYTES: usize = 256;
 

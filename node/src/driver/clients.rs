@@ -23,7 +23,7 @@ const BACKLOG_TIME: Duration = Duration::from_millis(100);
 /// The addresses of verified clients, and the requests that wait for a reply.
 /// Invariant: `incomplete_bytes` is the sum of that of all links.
 #[derive(Clone)]
-pub struct Clients {
+pub(super) struct Clients {
     links: Vec<Link>,
     /// The place of each address: its position in `links`.
     places: HashMap<SocketAddr, usize>,
@@ -98,7 +98,7 @@ struct Callers {
 
 /// The client of a request that waits for its replica.
 #[derive(Clone, Copy)]
-pub struct Caller {
+pub(super) struct Caller {
     link: usize,
     address: SocketAddr,
     pub client: u64,
@@ -108,7 +108,7 @@ pub struct Caller {
 
 /// How a request has arrived, which determines the way of its reply.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Arrival {
+pub(super) enum Arrival {
     Datagram,
     /// In the stream, as one of many.
     Stream,
@@ -117,7 +117,7 @@ pub enum Arrival {
 }
 
 /// Sends replies to one client.
-pub struct Responder<'a> {
+pub(super) struct Responder<'a> {
     replies: &'a mut Replies,
     place: usize,
     outbox: &'a mut Outbox,
@@ -125,7 +125,7 @@ pub struct Responder<'a> {
 
 impl Clients {
     /// Creates an empty set of clients.
-    pub fn new(datagram_bytes: usize) -> Clients {
+    pub(super) fn new(datagram_bytes: usize) -> Clients {
         Clients {
             links: Vec::new(),
             places: HashMap::new(),
@@ -141,12 +141,12 @@ impl Clients {
     }
 
     /// Sets the nodes that joined the running cluster. Each redirect contains their addresses.
-    pub fn set_joined(&mut self, nodes: Vec<(NodeId, SocketAddr)>) {
+    pub(crate) fn set_joined(&mut self, nodes: Vec<(NodeId, SocketAddr)>) {
         (self.replies.digest, self.replies.joined) = (members_digest(&nodes), nodes);
     }
 
     /// Returns the number of known addresses.
-    pub fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.links.len()
     }
 
@@ -154,7 +154,7 @@ impl Clients {
     /// [`Clients::at`]. `token_us`: the creation time of the packet's token. `number`: the packet
     /// number. `fresh`: creates the packer of a new address. After [`Dropped::Unverified`], the
     /// client may send the same packet again with a new token.
-    pub fn admit(
+    pub(super) fn admit(
         &mut self,
         address: SocketAddr,
         (token_us, number): (u64, u64),
@@ -184,14 +184,14 @@ impl Clients {
     }
 
     /// Returns the responder for the client at `place`.
-    pub fn at(&mut self, place: usize) -> Responder<'_> {
+    pub(super) fn at(&mut self, place: usize) -> Responder<'_> {
         Responder { replies: &mut self.replies, place, outbox: &mut self.links[place].outbox }
     }
 
     /// Frees buffers after a packet of the client at `place` was handled. If all clients together
     /// exceed the limit for incomplete requests, drops those of the client that has sent nothing
     /// for longest; it will repeat them if it still runs.
-    pub fn settle(&mut self, place: usize) {
+    pub(super) fn settle(&mut self, place: usize) {
         let Link { outbox, incomplete_bytes, .. } = &mut self.links[place];
         outbox.stream.release();
         let size_bytes = outbox.stream.incomplete_bytes();
@@ -208,7 +208,13 @@ impl Clients {
     }
 
     /// Sends a response to the client of a request, if it is still known. `number`: the request number of the client.
-    pub fn reply(&mut self, caller: Caller, number: u64, group: GroupId, body: ResponseBody) {
+    pub(super) fn reply(
+        &mut self,
+        caller: Caller,
+        number: u64,
+        group: GroupId,
+        body: ResponseBody,
+    ) {
         if self.links[caller.link].address == caller.address {
             self.at(caller.link)
                 .send(Response { client: caller.client, number, group, body }, caller.arrival);
@@ -216,12 +222,18 @@ impl Clients {
     }
 
     /// Reports the state of a write to its client.
-    pub fn report_state(&mut self, caller: Caller, number: u64, group: GroupId, state: WriteState) {
+    pub(crate) fn report_state(
+        &mut self,
+        caller: Caller,
+        number: u64,
+        group: GroupId,
+        state: WriteState,
+    ) {
         self.reply(caller, number, group, ResponseBody::State(state));
     }
 
     /// Whether the stream to a client holds the reply to this request.
-    pub fn has_queued_reply(&self, caller: Caller, number: u64) -> bool {
+    pub(crate) fn has_queued_reply(&self, caller: Caller, number: u64) -> bool {
         self.links[caller.link]
             .outbox
             .stream
@@ -230,13 +242,19 @@ impl Clients {
     }
 
     /// Refuses a write that has not reached the log.
-    pub fn refuse(&mut self, caller: Caller, number: u64, group: GroupId, state: WriteState) {
+    pub(super) fn refuse(
+        &mut self,
+        caller: Caller,
+        number: u64,
+        group: GroupId,
+        state: WriteState,
+    ) {
         self.report_state(caller, number, group, state);
         self.reply(caller, number, group, ResponseBody::Busy);
     }
 
     /// Returns the caller of a request from the client at `place`.
-    pub fn caller(&self, place: usize, client: u64, arrival: Arrival) -> Caller {
+    pub(super) fn caller(&self, place: usize, client: u64, arrival: Arrival) -> Caller {
         Caller {
             link: place,
             address: self.links[place].address,
@@ -247,18 +265,18 @@ impl Clients {
     }
 
     /// Records a pending read. Returns its call: a number that the replica returns with the reply.
-    pub fn add_reader(&mut self, caller: Caller) -> u64 {
+    pub(crate) fn add_reader(&mut self, caller: Caller) -> u64 {
         self.replies.callers.remember(caller)
     }
 
     /// Returns the caller of the read with this call, unless many others have followed it.
-    pub fn reader(&self, call: u64) -> Option<Caller> {
+    pub(super) fn reader(&self, call: u64) -> Option<Caller> {
         self.replies.callers.of(call)
     }
 
     /// Sends all small replies and some of the large ones. Sending all of them at once would keep
     /// the node from its peers for longer than an election takes.
-    pub fn flush(
+    pub(super) fn flush(
         &mut self,
         now: Instant,
         run_max: usize,
@@ -296,12 +314,12 @@ impl Clients {
     }
 
     /// Whether replies remain for the next turn.
-    pub fn has_replies(&self) -> bool {
+    pub(crate) fn has_replies(&self) -> bool {
         self.has_deferred
     }
 
     /// Returns when the next flush is due, unless a packet arrives before.
-    pub fn next_timer(&self) -> Option<Instant> {
+    pub(super) fn next_timer(&self) -> Option<Instant> {
         self.next_timer
     }
 
@@ -350,7 +368,7 @@ fn redirect(leader: Option<NodeId>, joined: &[(NodeId, SocketAddr)]) -> Response
 
 impl Caller {
     /// Lets the reply go to the address of a later request of the same client.
-    pub fn follow(&mut self, later: Caller) {
+    pub(super) fn follow(&mut self, later: Caller) {
         self.link = later.link;
         self.address = later.address;
     }
@@ -391,7 +409,12 @@ impl Outbox {
 
 impl Responder<'_> {
     /// Handles the frames of a stream in a new packet. Returns the requests that they complete.
-    pub fn receive(&mut self, packet: &Packet<'_>, now: Instant, drops: &mut Drops) -> OwnedFrames {
+    pub(super) fn receive(
+        &mut self,
+        packet: &Packet<'_>,
+        now: Instant,
+        drops: &mut Drops,
+    ) -> OwnedFrames {
         if let Err(reason) = self.outbox.stream.receive(packet, now) {
             drops.count(reason);
         }
@@ -400,14 +423,14 @@ impl Responder<'_> {
     }
 
     /// Sets the cluster that the replies name, and their secret.
-    pub fn set_origin(&mut self, cluster_id: Option<ClusterId>, keys: &Keys) {
+    pub(crate) fn set_origin(&mut self, cluster_id: Option<ClusterId>, keys: &Keys) {
         self.outbox.packer.set_cluster(cluster_id, 0);
         self.outbox.packer.set_keys(keys);
     }
 
     /// Sends the addresses of the members to a client that lacks them. `known`: the digest in its request.
     /// A client that only uses the leader gets no redirects, and would otherwise miss every change.
-    pub fn announce(&mut self, known: u32, client: u64, group: GroupId) {
+    pub(crate) fn announce(&mut self, known: u32, client: u64, group: GroupId) {
         let Replies { joined, digest, .. } = &self.replies;
         if known != *digest && !joined.is_empty() {
             let body = redirect(None, joined);
@@ -419,7 +442,7 @@ impl Responder<'_> {
     /// large reply. It gets nothing instead of a large result of a write, because its session can
     /// return the result again; and nothing at all if too many small replies wait behind its large
     /// ones. Then it repeats its requests.
-    pub fn give(&mut self, response: Response) {
+    pub(super) fn give(&mut self, response: Response) {
         self.send(response, Arrival::Datagram);
     }
 

@@ -27,7 +27,7 @@ const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// Copies of the states of groups, which clients read page by page.
 #[derive(Clone, Default)]
-pub struct Copies {
+pub(super) struct Copies {
     held: Vec<Copy>,
     warned: Option<Instant>,
 }
@@ -55,7 +55,7 @@ impl Copy {
 
 impl Copies {
     /// Returns a page of a copy: see [`RequestBody::Page`](crate::wire::RequestBody::Page), and [`pages`].
-    pub fn read(
+    pub(super) fn read(
         &mut self,
         host: &mut dyn Host,
         groups: &Groups,
@@ -112,7 +112,7 @@ impl Copies {
     }
 
     /// Drops the copies that are not used any more.
-    pub fn tidy(&mut self, host: &mut dyn Host, groups: &Groups, now: Instant) {
+    pub(super) fn tidy(&mut self, host: &mut dyn Host, groups: &Groups, now: Instant) {
         let own_bytes: u64 = self.held.iter().map(|copy| copy.own_bytes(groups)).sum();
         let are_costly = own_bytes > groups.memory_bytes() / COSTLY_FRACTION;
         let idle_max = if are_costly { COSTLY_IDLE_MAX } else { IDLE_MAX };

@@ -13,7 +13,7 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 const REPEAT: Duration = Duration::from_millis(20);
 
 /// A node that is about to stop.
-pub struct Departure {
+pub(crate) struct Departure {
     until: Instant,
     repeat: Instant,
     /// The positions of the groups that this node led and that still need it.
@@ -22,7 +22,7 @@ pub struct Departure {
 
 impl Departure {
     /// Starts to hand over the groups of this node.
-    pub fn start(host: &mut dyn Host, groups: &mut Groups) -> Departure {
+    pub(crate) fn start(host: &mut dyn Host, groups: &mut Groups) -> Departure {
         let leads = |group: &Group| group.replica().status().leads.is_some();
         let led = groups.iter().map(leads).collect::<Vec<bool>>();
         // Replicas that do not lead are drained, too, so that no other node hands over to this one.
@@ -34,7 +34,7 @@ impl Departure {
 
     /// Whether the node can stop now: all its groups have new leaders, or no other node can lead them.
     /// Calls need the node, because they read its state.
-    pub fn is_over(
+    pub(crate) fn is_over(
         &mut self,
         host: &mut dyn Host,
         groups: &mut Groups,

@@ -11,7 +11,7 @@ use std::time::Instant;
 
 /// The secrets of a node, and who uses which.
 #[derive(Clone)]
-pub struct Gate {
+pub(super) struct Gate {
     pub keyring: Keyring,
     secret: Option<Secret>,
     senders: Senders,
@@ -20,13 +20,18 @@ pub struct Gate {
 }
 
 impl Gate {
-    pub fn new(cluster: &Cluster, secret: Option<&Secret>, node: NodeId, now: Instant) -> Gate {
+    pub(super) fn new(
+        cluster: &Cluster,
+        secret: Option<&Secret>,
+        node: NodeId,
+        now: Instant,
+    ) -> Gate {
         let keyring = Keyring::new(secret.into_iter().flat_map(Secret::all), cluster.tag(), node);
         Gate { keyring, secret: secret.cloned(), senders: Senders::default(), changed: now }
     }
 
     /// Replaces the secrets.
-    pub fn replace(&mut self, secret: Secret, now: Instant) {
+    pub(super) fn replace(&mut self, secret: Secret, now: Instant) {
         if !self.secret.iter().flat_map(Secret::all).eq(secret.all()) {
             self.keyring.replace(secret.all());
             self.senders.forget(Unusual::SecondSecret);
@@ -36,17 +41,17 @@ impl Gate {
     }
 
     /// Returns the keys for packets to other nodes.
-    pub fn keys(&self) -> &Keys {
+    pub(super) fn keys(&self) -> &Keys {
         &self.keyring.keys()[0]
     }
 
     /// Whether the keys are secret.
-    pub fn has_secret(&self) -> bool {
+    pub(crate) fn has_secret(&self) -> bool {
         self.secret.is_some()
     }
 
     /// Records an authentic packet. `secret`: the position of its secret.
-    pub fn count(
+    pub(super) fn count(
         &mut self,
         (packet, secret): (&Packet<'_>, usize),
         from: SocketAddr,
@@ -57,17 +62,17 @@ impl Gate {
     }
 
     /// Records a datagram that fits none of the secrets. `peer`: the node that is expected at `from`.
-    pub fn count_unknown(&mut self, peer: Option<NodeId>, from: SocketAddr, now: Instant) {
+    pub(crate) fn count_unknown(&mut self, peer: Option<NodeId>, from: SocketAddr, now: Instant) {
         self.senders.add(origin(peer, from), Unusual::UnknownSecret, now);
     }
 
     /// See [`Senders::counts`].
-    pub fn unusual_counts(&self) -> Vec<(&'static str, u64)> {
+    pub(crate) fn unusual_counts(&self) -> Vec<(&'static str, u64)> {
         self.senders.counts()
     }
 
     /// Returns the field `encryption` of the status.
-    pub fn report(&self, now: Instant) -> Encryption {
+    pub(super) fn report(&self, now: Instant) -> Encryption {
         Encryption {
             required: self.has_secret(),
             secrets: self.secret.iter().flat_map(Secret::names).collect(),
@@ -80,7 +85,7 @@ impl Gate {
 }
 
 /// Returns the node that sent a packet; none for a client.
-pub fn peer_of(packet: &Packet<'_>) -> Option<NodeId> {
+pub(crate) fn peer_of(packet: &Packet<'_>) -> Option<NodeId> {
     Some(packet.source).filter(|source| *source != CLIENT)
 }
 

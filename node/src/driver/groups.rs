@@ -151,7 +151,7 @@ impl Group {
     }
 
     /// Whether this replica leads, and takes no put at the moment.
-    pub fn holds_puts(&self) -> bool {
+    pub(crate) fn holds_puts(&self) -> bool {
         self.puts != Puts::Taken && self.replica.leads()
     }
 
@@ -231,7 +231,7 @@ impl Groups {
     /// Ends the recovery of each replica if `may` returns true for its members, by the input that
     /// its start is durable. From then on it votes and serves. During recovery it has no vote and
     /// knows no leader: see [`recovery`].
-    pub fn take_part(&mut self, host: &mut dyn Host, may: impl Fn(&Members) -> bool) {
+    pub(crate) fn take_part(&mut self, host: &mut dyn Host, may: impl Fn(&Members) -> bool) {
         let Groups { groups, recovering, .. } = self;
         let may = |at: &mut usize| may(&groups[*at].replica.config().members);
         let ready: Vec<usize> = recovering.extract_if(.., may).collect();
@@ -247,7 +247,7 @@ impl Groups {
     }
 
     /// Logs the changes of members in this turn. Returns whether there were any.
-    pub fn log_changes(&mut self) -> bool {
+    pub(crate) fn log_changes(&mut self) -> bool {
         let mut is_changed = false;
         for at in &self.touched {
             let Group { id, replica, roster, .. } = &mut self.groups[*at];
@@ -260,7 +260,7 @@ impl Groups {
     }
 
     /// Updates [`Group::leaders`] of all groups, ahead of their heartbeats.
-    pub fn update_leaders(&mut self) {
+    pub(crate) fn update_leaders(&mut self) {
         self.groups.iter_mut().for_each(|group| group.leaders.update(&group.replica));
     }
 
@@ -383,7 +383,7 @@ impl Groups {
 
     /// As [`Groups::hand_over`], for a client. Returns the leader that this node knows, itself only if it
     /// leads.
-    pub fn hand_over_to(
+    pub(crate) fn hand_over_to(
         &mut self,
         host: &mut dyn Host,
         group: GroupId,
@@ -428,7 +428,7 @@ impl Groups {
     }
 
     /// Returns the calls of the writes that have reached a quorum, and wait for their disks.
-    pub fn take_delivered(&mut self) -> Vec<u64> {
+    pub(crate) fn take_delivered(&mut self) -> Vec<u64> {
         std::mem::take(&mut self.delivered)
     }
 

@@ -21,11 +21,11 @@ const SAMPLE_MAX: Duration = Duration::from_millis(60);
 const SAMPLES: u32 = 8;
 
 /// The heartbeats between two bursts. Several fit into the time that a preferred node waits.
-pub const BURST_TICKS: u32 = 100;
+pub(crate) const BURST_TICKS: u32 = 100;
 
 /// The lags of the followers of one leader.
 #[derive(Clone, Default)]
-pub struct Lateness {
+pub(super) struct Lateness {
     followers: BTreeMap<NodeId, Lag>,
 }
 
@@ -52,7 +52,7 @@ impl Lag {
 
 impl Lateness {
     /// Records the state of a replica after a turn.
-    pub fn observe(&mut self, replica: &Replica<Store>, now: Instant) {
+    pub(super) fn observe(&mut self, replica: &Replica<Store>, now: Instant) {
         let Some((decided, acknowledgements)) = replica.acknowledgements() else {
             return self.followers.clear();
         };
@@ -62,7 +62,7 @@ impl Lateness {
     }
 
     /// Passes the results to the replica, at each heartbeat. A follower that is down is measured again from the start.
-    pub fn report(
+    pub(super) fn report(
         &mut self,
         replica: &mut Replica<Store>,
         burst_time: impl Fn(NodeId) -> Duration,

@@ -19,7 +19,7 @@ const SILENCE: Duration = Duration::from_secs(1);
 
 /// All other nodes.
 #[derive(Clone)]
-pub struct Peers {
+pub(super) struct Peers {
     /// Decides when this node takes part.
     pub admission: Admission,
     peers: BTreeMap<NodeId, Peer>,
@@ -45,7 +45,7 @@ struct Peer {
 
 /// The sender of an authentic packet of a node.
 #[derive(Clone, Copy, Debug)]
-pub struct Sender {
+pub(super) struct Sender {
     /// The source of the packet.
     pub node: NodeId,
     /// Its disk and its number of starts.
@@ -58,7 +58,7 @@ pub struct Sender {
 
 /// What to do with the messages of a sender.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Screened {
+pub(super) enum Screened {
     /// The sender belongs to this cluster: pass its messages to the replicas.
     Ours,
     /// One of the two nodes does not know its cluster yet: handle only greetings.
@@ -70,7 +70,7 @@ pub enum Screened {
 /// A greeting to be sent.
 #[derive(Clone, Copy, Debug)]
 #[allow(missing_docs, reason = "the names describe the fields")]
-pub struct Outgoing {
+pub(super) struct Outgoing {
     pub to: NodeId,
     pub address: SocketAddr,
     pub greeting: Greeting,
@@ -78,7 +78,7 @@ pub struct Outgoing {
 
 impl Peers {
     /// Creates the peers of a starting node, without addresses. `interval`: an election timeout.
-    pub fn new(admission: Admission, boot: u64, interval: Duration, now: Instant) -> Peers {
+    pub(super) fn new(admission: Admission, boot: u64, interval: Duration, now: Instant) -> Peers {
         Peers {
             admission,
             peers: BTreeMap::new(),
@@ -93,14 +93,14 @@ impl Peers {
     }
 
     /// Sets the addresses that the cluster file has for a node.
-    pub fn set_written(&mut self, node: NodeId, addresses: Vec<SocketAddr>) {
+    pub(super) fn set_written(&mut self, node: NodeId, addresses: Vec<SocketAddr>) {
         if node != self.admission.node() {
             self.peers.entry(node).or_default().addresses.set_written(addresses);
         }
     }
 
     /// Sets the members of each group that has a replica on this node.
-    pub fn set_members(&mut self, groups: Vec<Members>) {
+    pub(crate) fn set_members(&mut self, groups: Vec<Members>) {
         self.members = groups.iter().flat_map(Members::list).copied().collect();
         let listed = self.members.iter().filter_map(|member| Some((member.node, member.address?)));
         let listed: BTreeMap<NodeId, SocketAddr> = listed.collect();
@@ -117,24 +117,24 @@ impl Peers {
     }
 
     /// Returns the members whose addresses a roster lists, by ascending id. Clients may not know them.
-    pub fn listed(&self) -> &[(NodeId, SocketAddr)] {
+    pub(super) fn listed(&self) -> &[(NodeId, SocketAddr)] {
         &self.listed
     }
 
     /// Returns the address for messages to a node; none if it cannot be reached yet, or the cluster has not formed.
-    pub fn route(&self, node: NodeId) -> Option<SocketAddr> {
+    pub(super) fn route(&self, node: NodeId) -> Option<SocketAddr> {
         self.admission.cluster_id()?;
         self.peers.get(&node)?.addresses.current()
     }
 
     /// Returns a node that may run at this address.
-    pub fn at(&self, address: SocketAddr) -> Option<NodeId> {
+    pub(super) fn at(&self, address: SocketAddr) -> Option<NodeId> {
         self.peers.iter().find(|(_, peer)| peer.addresses.contains(address)).map(|(node, _)| *node)
     }
 
     /// Whether a member has been silent for so long that it may have another address by now. One that sends
     /// from an unknown address, but receives no probe, counts as silent.
-    pub fn misses_a_member(&self, now: Instant) -> bool {
+    pub(crate) fn misses_a_member(&self, now: Instant) -> bool {
         let is_silent = |peer: &Peer| {
             let last =
                 if peer.addresses.has_choice() { peer.addresses.confirmed() } else { peer.heard };
@@ -144,12 +144,12 @@ impl Peers {
     }
 
     /// Whether the next [`Peers::act`] probes addresses.
-    pub fn is_probe_due(&self, now: Instant) -> bool {
+    pub(crate) fn is_probe_due(&self, now: Instant) -> bool {
         now >= self.next_probe
     }
 
     /// Checks the sender of a packet, and learns its address. `is_greeting`: whether the packet is one.
-    pub fn screen(&mut self, sender: &Sender, is_greeting: bool, now: Instant) -> Screened {
+    pub(super) fn screen(&mut self, sender: &Sender, is_greeting: bool, now: Instant) -> Screened {
         let (ours, theirs) = (self.admission.cluster_id(), sender.cluster_id);
         if ClusterId::differ(ours, theirs) {
             return Screened::Foreign;
@@ -166,7 +166,7 @@ impl Peers {
     }
 
     /// Handles a greeting whose sender [`Peers::screen`] has not found foreign.
-    pub fn greeted(&mut self, sender: &Sender, greeting: Greeting) {
+    pub(crate) fn greeted(&mut self, sender: &Sender, greeting: Greeting) {
         let Sender { node, boot, cluster_id, address } = *sender;
         let Some(peer) = self.peers.get_mut(&node) else { return };
         match greeting {
@@ -201,7 +201,7 @@ impl Peers {
     /// Advances admission, and probes addresses. `random`: see [`Admission::act`]. `is_connected`: whether
     /// all replicas of this node reach a quorum. If not, the node also probes nodes that it does not know as
     /// members: they may be later ones, which do not know its address.
-    pub fn act(
+    pub(super) fn act(
         &mut self,
         now: Instant,
         random: impl FnOnce() -> u32,
@@ -222,7 +222,7 @@ impl Peers {
     }
 
     /// Passes the greetings that are due to `send`.
-    pub fn send(&mut self, now: Instant, mut send: impl FnMut(Outgoing)) {
+    pub(super) fn send(&mut self, now: Instant, mut send: impl FnMut(Outgoing)) {
         self.waiting.drain(..).for_each(&mut send);
         self.admission.send(now, |to, introduction| {
             let Some(peer) = self.peers.get(&to) else { return };

@@ -10,7 +10,7 @@ use crate::protocol::{Ballot, Envelope, Index, Message, Outcome, Output, Replica
 
 /// What the driver must do with a message to a replica in recovery.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Handling {
+pub(super) enum Handling {
     /// Nothing, except to carry out the output.
     Done,
     /// Pass the message to the replica.
@@ -21,7 +21,7 @@ pub enum Handling {
 }
 
 /// Handles a message to a replica in recovery, as far as that needs no step.
-pub fn receive(
+pub(super) fn receive(
     replica: &mut Replica<Store>,
     envelope: &Envelope,
     output: &mut Output<Store>,
@@ -49,14 +49,14 @@ pub fn receive(
 }
 
 /// Offers the history to all members, in case they have missed a change. To be called at each heartbeat.
-pub fn tick(replica: &Replica<Store>, output: &mut Output<Store>) {
+pub(super) fn tick(replica: &Replica<Store>, output: &mut Output<Store>) {
     if replica.roster_number() > 0 {
         replica.offer_history_to_members(output);
     }
 }
 
 /// Whether a replica in recovery may send a message.
-pub fn may_send(message: &Message) -> bool {
+pub(crate) fn may_send(message: &Message) -> bool {
     match message {
         Message::Pull { .. } | Message::SnapshotPull { .. } => true,
         Message::AcceptSync { ballot, .. } => !ballot.is_raised(),
@@ -67,7 +67,7 @@ pub fn may_send(message: &Message) -> bool {
 }
 
 /// Whether a replica in recovery may give this answer to a client.
-pub fn may_answer<R>(outcome: &Outcome<R>) -> bool {
+pub(crate) fn may_answer<R>(outcome: &Outcome<R>) -> bool {
     matches!(outcome, Outcome::Redirect(_))
 }
 

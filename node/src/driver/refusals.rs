@@ -17,7 +17,7 @@ const WARNING_PAUSE: Duration = Duration::from_secs(600);
 
 /// The notices that wait to be sent, and the limits.
 #[derive(Clone)]
-pub struct Refusals {
+pub(super) struct Refusals {
     notices: Vec<(SocketAddr, Notice)>,
     /// The end of the current period, and the number of notices in it.
     period: (Instant, u32),
@@ -26,13 +26,13 @@ pub struct Refusals {
 }
 
 impl Refusals {
-    pub fn new(now: Instant) -> Refusals {
+    pub(super) fn new(now: Instant) -> Refusals {
         Refusals { notices: Vec::new(), period: (now, 0), logged: BTreeMap::new() }
     }
 
     /// Explains a datagram that this node refuses. `peer`: the node that has sent it, or that is expected
     /// at its source address `from`.
-    pub fn refuse(
+    pub(super) fn refuse(
         &mut self,
         (datagram, from): (&[u8], SocketAddr),
         peer: Option<NodeId>,
@@ -58,7 +58,7 @@ impl Refusals {
     }
 
     /// Logs that `peer` refuses the datagrams of this node.
-    pub fn refused_by(&mut self, peer: NodeId, mismatch: Mismatch, now: Instant) {
+    pub(crate) fn refused_by(&mut self, peer: NodeId, mismatch: Mismatch, now: Instant) {
         if self.is_due(Some(peer), mismatch, now) {
             let (reason, remedy) = mismatch.explain();
             warn!(peer = peer.0, reason, "a node drops the datagrams of this one; {remedy}");
@@ -66,7 +66,7 @@ impl Refusals {
     }
 
     /// Passes the waiting notices to `send`, each as a datagram.
-    pub fn send(&mut self, mut send: impl FnMut(SocketAddr, &[u8])) {
+    pub(super) fn send(&mut self, mut send: impl FnMut(SocketAddr, &[u8])) {
         self.notices.drain(..).for_each(|(to, notice)| send(to, &notice.encode()));
     }
 

@@ -9,7 +9,7 @@ use tracing::warn;
 
 /// The kind of a request that waits for its replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Call {
+pub(super) enum Call {
     /// A barrier, which the replica handles as a read. It shows no key.
     Barrier,
     /// A request that another attempt to restore needs: one for a session, for level 2, or for the mark itself.
@@ -22,7 +22,7 @@ pub enum Call {
 
 /// The marks of all groups.
 #[derive(Clone)]
-pub struct Restores {
+pub(super) struct Restores {
     keys: Vec<Vec<u8>>,
     /// For each group, the result of [`mark::owner`], if it was needed since the replicas last acted.
     owners: Vec<Option<Option<u64>>>,
@@ -30,11 +30,11 @@ pub struct Restores {
 }
 
 impl Call {
-    pub fn of_read(key: &[u8]) -> Call {
+    pub(crate) fn of_read(key: &[u8]) -> Call {
         if mark::is_key(key) { Call::Takeover } else { Call::Ordinary }
     }
 
-    pub fn of_write(entry: &Entry<'_>) -> Call {
+    pub(crate) fn of_write(entry: &Entry<'_>) -> Call {
         match entry {
             Entry::Level1(command) => match command.operation {
                 Operation::Open => Call::Takeover,
@@ -52,19 +52,23 @@ impl Call {
 }
 
 impl Restores {
-    pub fn new(cluster: &Cluster) -> Restores {
+    pub(super) fn new(cluster: &Cluster) -> Restores {
         let keys = mark::keys(cluster);
         Restores { owners: vec![None; keys.len()], keys, has_warned: false }
     }
 
     /// Call this after the replicas have acted, because they may have set or removed a mark.
-    pub fn forget_marks(&mut self) {
+    pub(crate) fn forget_marks(&mut self) {
         self.owners.fill(None);
     }
 
     /// Whether a write must be refused, because it could make the keys of users look like those of a restore.
     /// The next restore would delete them. `replica`: that of the write's group, if this node has one.
-    pub fn forbids(entry: &Entry<'_>, client: u64, replica: Option<&Replica<Store>>) -> bool {
+    pub(crate) fn forbids(
+        entry: &Entry<'_>,
+        client: u64,
+        replica: Option<&Replica<Store>>,
+    ) -> bool {
         let Entry::Level1(command) = entry else { return false };
         match command.operation {
             operation if mark::forbids(&operation, client) => true,
@@ -79,7 +83,12 @@ impl Restores {
     }
 
     /// Whether a request that arrives must get *busy*. A follower redirects it, because its state may be old.
-    pub fn refuses_at_once(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
+    pub(crate) fn refuses_at_once(
+        &mut self,
+        replica: &Replica<Store>,
+        client: u64,
+        call: Call,
+    ) -> bool {
         // A new leader may not know yet that another attempt has taken the mark.
         if call == Call::Ordinary && mark::is_restorer(client) && replica.is_new_leader() {
             return true;
@@ -89,7 +98,7 @@ impl Restores {
 
     /// Whether a request must get *busy* in place of its reply. A replica that has just started may apply
     /// the mark only after the request has arrived.
-    pub fn refuses(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
+    pub(super) fn refuses(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
         let group = replica.config().group.0 as usize;
         let Some(key) = self.keys.get(group) else { return false };
         let owner = *self.owners[group].get_or_insert_with(|| mark::owner(replica.machine(), key));

@@ -6,14 +6,14 @@ use tracing::{info, warn};
 
 /// What was last logged about the room in the log of a replica.
 #[derive(Clone, Default)]
-pub struct Room {
+pub(super) struct Room {
     is_full: bool,
     slows_writes: bool,
 }
 
 impl Room {
     /// Logs what has changed since the last call.
-    pub fn log_changes(&mut self, replica: &Replica<Store>) {
+    pub(crate) fn log_changes(&mut self, replica: &Replica<Store>) {
         let group = replica.config().group.0;
         let now = Room {
             is_full: replica.is_full() && !replica.is_withdrawn(),

@@ -136,7 +136,7 @@ impl Sample {
     }
 
     /// Adds the metrics of the first group that etcd has, too.
-    pub fn write_as_etcd(&self, page: &mut Page) {
+    pub(crate) fn write_as_etcd(&self, page: &mut Page) {
         for (name, ours) in OF_ETCD {
             let (_, help, value) = COLUMNS.iter().find(|it| it.0 == ours).expect("it is listed");
             page.family(kind(name), name, help).add(&[], value(&self.groups[0]));

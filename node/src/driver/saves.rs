@@ -75,7 +75,7 @@ pub struct Claim {
 /// the attempt, those that no record names are removed. The thread gets one pulled image at a time. With several in its
 /// queue, the replica could install the first one while an order to remove it waits behind it.
 #[derive(Clone, Default)]
-pub struct Saves {
+pub(crate) struct Saves {
     /// The saves that the thread has got, oldest first.
     given: VecDeque<Given>,
     /// The last pulled image, until the thread gets it.
@@ -100,19 +100,19 @@ impl Given {
 
 impl Saves {
     /// Whether the thread has a snapshot to save.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         !self.given.is_empty()
     }
 
     /// The number of saves that the thread has got since the start.
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.finished_count + self.given.len() as u64
     }
 
     /// Gives the orders for `saves`, the output of the replica, and for a save that has waited.
     /// `named`: returns the snapshot in the replica's last record, which may not be durable yet.
     /// `may_install`: whether the replica may still install an image that it has pulled.
-    pub fn order(
+    pub(crate) fn order(
         &mut self,
         group: GroupId,
         saves: impl Iterator<Item = Save<Store>>,
@@ -144,7 +144,7 @@ impl Saves {
 
     /// Notes that the thread has reported the oldest save. The replica must learn of it before the
     /// next call of [`Saves::order`].
-    pub fn finished(&mut self) {
+    pub(crate) fn finished(&mut self) {
         self.given.pop_front();
         self.finished_count += 1;
     }

@@ -12,7 +12,7 @@ const LISTED_MAX: usize = 8;
 
 /// How a datagram differs from those that this node sends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Unusual {
+pub(super) enum Unusual {
     /// It was made with the second secret.
     SecondSecret,
     /// It was made with none of the secrets, or damaged.
@@ -21,7 +21,7 @@ pub enum Unusual {
 
 /// The sender of a datagram.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Origin {
+pub(super) enum Origin {
     Node(NodeId),
     /// A client, or a node at an unknown address.
     Address(SocketAddr),
@@ -29,7 +29,7 @@ pub enum Origin {
 
 /// The numbers of unusual datagrams, and their recent senders.
 #[derive(Clone, Default)]
-pub struct Senders {
+pub(super) struct Senders {
     counts: [u64; Unusual::ALL.len()],
     /// Each sender with the time of its last datagram of a kind, oldest first.
     recent: Vec<(Origin, Unusual, Instant)>,
@@ -43,7 +43,7 @@ impl Unusual {
 
 impl Senders {
     /// Records an authentic datagram, with what is unusual about it. It replaces the sender's earlier ones.
-    pub fn see(&mut self, origin: Origin, kind: Option<Unusual>, now: Instant) {
+    pub(super) fn see(&mut self, origin: Origin, kind: Option<Unusual>, now: Instant) {
         self.recent.retain(|(other, _, at)| *other != origin && now < *at + RECENT);
         if let Some(kind) = kind {
             self.add(origin, kind, now);
@@ -51,7 +51,7 @@ impl Senders {
     }
 
     /// Records one unusual datagram, and keeps the sender's entries of other kinds.
-    pub fn add(&mut self, origin: Origin, kind: Unusual, now: Instant) {
+    pub(super) fn add(&mut self, origin: Origin, kind: Unusual, now: Instant) {
         self.counts[kind as usize] += 1;
         self.recent.retain(|(other, of, _)| (*other, *of) != (origin, kind));
         let mut alike = (0..self.recent.len()).filter(|at| self.recent[*at].1 == kind);
@@ -64,18 +64,18 @@ impl Senders {
     }
 
     /// Stops listing the senders of this kind.
-    pub fn forget(&mut self, kind: Unusual) {
+    pub(super) fn forget(&mut self, kind: Unusual) {
         self.recent.retain(|(_, of, _)| *of != kind);
     }
 
     /// Returns the name and the count of each kind. The manual names two more, which no longer occur.
-    pub fn counts(&self) -> Vec<(&'static str, u64)> {
+    pub(super) fn counts(&self) -> Vec<(&'static str, u64)> {
         let counted = Unusual::ALL.map(|(kind, name)| (name, self.counts[kind as usize]));
         [[("unencrypted", 0), ("refused", 0)], counted].concat()
     }
 
     /// Returns the count and the recent senders of a kind.
-    pub fn report(&self, kind: Unusual, now: Instant) -> Datagrams {
+    pub(super) fn report(&self, kind: Unusual, now: Instant) -> Datagrams {
         let recent = self.recent.iter().filter(|(_, of, at)| *of == kind && now < *at + RECENT);
         let senders = recent.map(|(origin, _, at)| {
             let from = match origin {

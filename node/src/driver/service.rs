@@ -10,7 +10,7 @@ use crate::protocol::{DiskId, GroupId, Malformed, Member, Replica, Roster};
 use crate::wire::{Operation, PAIR_BYTES_MAX, Reply, ResponseBody};
 
 /// Returns the response with a reply of the store. Only level 2 has values that no message can hold.
-pub fn response(reply: Reply) -> ResponseBody {
+pub(crate) fn response(reply: Reply) -> ResponseBody {
     match reply.value().len() {
         0..=PAIR_BYTES_MAX => ResponseBody::Reply(reply),
         _ => ResponseBody::TooLarge { size_bytes_max: PAIR_BYTES_MAX as u32 },
@@ -24,20 +24,20 @@ pub fn barrier(leader: &Replica<Store>) -> ResponseBody {
 }
 
 /// Returns the response to a query of a timer.
-pub fn timer(embedder: Option<&dyn Embedder>, query: TimerQuery) -> ResponseBody {
+pub(crate) fn timer(embedder: Option<&dyn Embedder>, query: TimerQuery) -> ResponseBody {
     let left_ms = embedder.and_then(|embedder| embedder.time_left_ms(query));
     ResponseBody::Reply(left_ms.map_or(Reply::NotFound, |ms| Reply::Found(ms.to_le_bytes().into())))
 }
 
 /// Whether `replica` leads, and must refuse writes that need space. Fronts refuse them earlier, but `kv` passes
 /// no front, and one that lags does not know the size. The margin lets the retries of their last writes pass.
-pub fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> bool {
+pub(crate) fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> bool {
     let is_over = |quota_bytes: u64| replica.machine().memory_bytes() / 9 * 8 > quota_bytes;
     embedder.is_some_and(|it| is_over(it.quota_bytes())) && replica.status().leads.is_some()
 }
 
 /// Whether a write must never wait behind others: leases depend on it, and it is small.
-pub fn is_exempt(entry: &Entry<'_>) -> bool {
+pub(crate) fn is_exempt(entry: &Entry<'_>) -> bool {
     match entry {
         Entry::Level1(command) => command.operation == Operation::Open,
         Entry::Level2(command) => {
@@ -49,27 +49,27 @@ pub fn is_exempt(entry: &Entry<'_>) -> bool {
 
 /// The key of a read, or the entry of a write with its encoded size.
 #[derive(Clone, Copy)]
-pub enum Subject<'a> {
+pub(crate) enum Subject<'a> {
     Read(&'a [u8]),
     Write(&'a Entry<'a>, usize),
 }
 
 /// Finds replicas by the lookup table and the cluster file.
 #[derive(Clone)]
-pub struct Service {
+pub(crate) struct Service {
     table: Table,
     cluster: Cluster,
 }
 
 impl Service {
     /// Creates the service of a node in this cluster.
-    pub fn new(cluster: &Cluster) -> Service {
+    pub(crate) fn new(cluster: &Cluster) -> Service {
         Service { table: Table::new(cluster), cluster: cluster.clone() }
     }
 
     /// Returns the position of the replica that handles a request to `group`. If there is none,
     /// fails with the response to the client, and the group that it names.
-    pub fn find(
+    pub(crate) fn find(
         &self,
         group: GroupId,
         subject: Subject<'_>,
@@ -102,7 +102,7 @@ impl Service {
     }
 
     /// Returns the group of a key, and a redirect to its leader as far as this node knows it.
-    pub fn route(&self, key: &[u8], groups: &Groups) -> (GroupId, ResponseBody) {
+    pub(crate) fn route(&self, key: &[u8], groups: &Groups) -> (GroupId, ResponseBody) {
         let group = self.table.group_of(key);
         let leader =
             groups.replica(group).and_then(Replica::heard_leader).map(|ballot| ballot.node);
@@ -112,7 +112,7 @@ impl Service {
 
     /// Decodes the roster of a requested change of members; none if `change` is empty. Fails if the
     /// nodes could not reach a member.
-    pub fn roster(&self, change: &[u8]) -> Result<Option<Roster>, Malformed> {
+    pub(crate) fn roster(&self, change: &[u8]) -> Result<Option<Roster>, Malformed> {
         if change.is_empty() {
             return Ok(None);
         }

@@ -20,7 +20,7 @@ const LIFETIME: Duration = Duration::from_secs(1);
 
 /// The shortages of this node and of its peers.
 #[derive(Clone)]
-pub struct Shortages {
+pub(super) struct Shortages {
     pub own: Option<Shortage>,
     /// Each with the time at which it is forgotten.
     of_peers: BTreeMap<NodeId, (Shortage, Instant)>,
@@ -31,14 +31,14 @@ pub struct Shortages {
 
 /// A voter of a group, as this node sees it.
 #[derive(Clone, Copy)]
-pub struct Voter {
+pub(super) struct Voter {
     pub shortage: Option<Shortage>,
     pub is_suspected: bool,
 }
 
 /// The position of a replica in its group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Place {
+pub(super) enum Place {
     Leader,
     Follower,
     /// A follower that lacks decided entries, which may include puts.
@@ -49,7 +49,7 @@ pub enum Place {
 
 /// What a leader does with writes that need room.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Puts {
+pub(super) enum Puts {
     Taken,
     /// Their clients must send them again.
     Delayed,
@@ -57,7 +57,7 @@ pub enum Puts {
 }
 
 impl Shortages {
-    pub fn new(election_timeout: Duration) -> Shortages {
+    pub(super) fn new(election_timeout: Duration) -> Shortages {
         Shortages {
             own: None,
             of_peers: BTreeMap::new(),
@@ -66,13 +66,18 @@ impl Shortages {
         }
     }
 
-    pub fn of_peer(&self, peer: NodeId, now: Instant) -> Option<Shortage> {
+    pub(crate) fn of_peer(&self, peer: NodeId, now: Instant) -> Option<Shortage> {
         let (shortage, until) = self.of_peers.get(&peer)?;
         (now < *until).then_some(*shortage)
     }
 
     /// Takes the announcement of a peer. Returns whether it is news.
-    pub fn receive(&mut self, peer: NodeId, shortage: Option<Shortage>, now: Instant) -> bool {
+    pub(super) fn receive(
+        &mut self,
+        peer: NodeId,
+        shortage: Option<Shortage>,
+        now: Instant,
+    ) -> bool {
         let before = self.of_peer(peer, now);
         match shortage {
             Some(shortage) => self.of_peers.insert(peer, (shortage, now + self.lifetime)),
@@ -82,7 +87,7 @@ impl Shortages {
     }
 
     /// Whether [`Shortages::own`] must be announced to all peers now.
-    pub fn start_announcement(&mut self, now: Instant) -> bool {
+    pub(crate) fn start_announcement(&mut self, now: Instant) -> bool {
         let is_due = match self.announced {
             Some((shortage, time)) => self.own != Some(shortage) || now >= time + INTERVAL,
             None => self.own.is_some(),
@@ -105,7 +110,7 @@ fn is_outgrown(voters: &[Voter]) -> bool {
 }
 
 /// `own`: the shortage of this node, which is among the `voters` if it votes.
-pub fn puts(own: Option<Shortage>, voters: &[Voter]) -> Puts {
+pub(super) fn puts(own: Option<Shortage>, voters: &[Voter]) -> Puts {
     let worst = voters.iter().filter_map(|voter| voter.shortage).max();
     let is_full = worst >= Some(Shortage::Full) && !has_quorum(voters, Some(Shortage::Waiting));
     if is_full || is_outgrown(voters) {
@@ -118,7 +123,7 @@ pub fn puts(own: Option<Shortage>, voters: &[Voter]) -> Puts {
 }
 
 /// Returns which entries a replica takes. A leader that waits still takes deletions.
-pub fn intake(own: Option<Shortage>, voters: &[Voter], place: Place) -> Intake {
+pub(crate) fn intake(own: Option<Shortage>, voters: &[Voter], place: Place) -> Intake {
     match own {
         Some(Shortage::Waiting) if matches!(place, Place::Behind | Place::FarBehind) => {
             Intake::Paused

@@ -30,7 +30,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// The time between two checks.
-pub const INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// A node is quiet after this many checks in a row without much writing. A failover is shorter.
 const QUIET_CHECKS: u32 = 3;
 /// A quiet node returns its free memory at least once in this many checks, because a small write can free much.
@@ -43,7 +43,7 @@ const RETURN_CHECKS: u32 = 10;
 /// snapshots and new segments follow within minutes.
 const QUIET_BYTES_MAX: u64 = 64 << 10;
 /// The least gain of a step, for all groups together.
-pub const GAIN_BYTES_MIN: u64 = 2 << 20;
+pub(crate) const GAIN_BYTES_MIN: u64 = 2 << 20;
 /// The syncs of a snapshot take as long as writing this many bytes.
 const SAVE_BYTES: u64 = 256 << 10;
 /// The cost of the entries after which a snapshot is due, however small the state is.
@@ -57,7 +57,7 @@ const SURPLUS_CHECKS: usize = 3;
 
 /// The schedule of the checks, and what they have seen of the load.
 #[derive(Clone)]
-pub struct Space {
+pub(super) struct Space {
     interval: Duration,
     gain_bytes_min: u64,
     checked: Instant,
@@ -73,7 +73,7 @@ pub struct Space {
 
 /// What a group keeps on the disk, and what it needs.
 #[derive(Clone, Copy)]
-pub struct Usage {
+pub(super) struct Usage {
     pub stored: Footprint,
     /// The size of an image of the present state.
     pub live_bytes: u64,
@@ -83,7 +83,7 @@ pub struct Usage {
 }
 
 impl Space {
-    pub fn new(interval: Duration, gain_bytes_min: u64, now: Instant) -> Space {
+    pub(super) fn new(interval: Duration, gain_bytes_min: u64, now: Instant) -> Space {
         Space {
             interval,
             gain_bytes_min,
@@ -97,7 +97,7 @@ impl Space {
     }
 
     /// Whether to check now. `log_bytes`: the size of the shared log.
-    pub fn is_due(&mut self, now: Instant, log_bytes: u64) -> bool {
+    pub(super) fn is_due(&mut self, now: Instant, log_bytes: u64) -> bool {
         if now < self.checked + self.interval {
             return false;
         }
@@ -108,7 +108,7 @@ impl Space {
     }
 
     /// Records for this check whether an absent member should get the entries when it is back.
-    pub fn await_member(&mut self, is_awaited: bool) {
+    pub(super) fn await_member(&mut self, is_awaited: bool) {
         self.awaited_checks = if is_awaited { self.awaited_checks.saturating_add(1) } else { 0 };
         self.keeping_checks = match self.awaited_checks {
             1..=AWAITED_CHECKS => 1 + RETURN_CHECKS,
@@ -117,13 +117,13 @@ impl Space {
     }
 
     /// Records the horizon of the store at this check. Returns that up to which its history may be freed.
-    pub fn age(&mut self, horizon: Horizon) -> Option<Horizon> {
+    pub(crate) fn age(&mut self, horizon: Horizon) -> Option<Horizon> {
         self.horizons.push_back(horizon);
         (self.horizons.len() > SURPLUS_CHECKS).then(|| self.horizons.pop_front())?
     }
 
     /// Returns the positions of the groups that should take a snapshot.
-    pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
+    pub(crate) fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
         let gaining = self.worthwhile(groups, |Usage { stored, live_bytes, .. }| {
             // Otherwise a client that writes with pauses would cause twice the regular snapshots.
             let counts_entries = self.is_quiet() && stored.uncovered_bytes > *live_bytes;
@@ -138,23 +138,23 @@ impl Space {
     }
 
     /// Returns the positions of the groups that should trim the entries that their snapshots cover.
-    pub fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
+    pub(crate) fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
         let may_trim = self.is_quiet() && self.keeping_checks == 0;
         self.worthwhile(groups, |usage| if may_trim { usage.stored.covered_bytes } else { 0 })
     }
 
     /// Whether the node has been quiet for long enough to have freed more memory, since it last answered with true.
-    pub fn has_just_settled(&self) -> bool {
+    pub(crate) fn has_just_settled(&self) -> bool {
         let checks = self.quiet_checks;
         self.is_quiet() && (checks.is_power_of_two() || checks.is_multiple_of(SETTLED_CHECKS))
     }
 
-    pub fn is_quiet(&self) -> bool {
+    pub(super) fn is_quiet(&self) -> bool {
         self.quiet_checks >= QUIET_CHECKS
     }
 
     /// As [`Space::to_trim`], for a log that exceeds the budget.
-    pub fn to_trim_at_once(&self, groups: &[Usage]) -> Vec<usize> {
+    pub(crate) fn to_trim_at_once(&self, groups: &[Usage]) -> Vec<usize> {
         let covered_bytes = |at: &usize| groups[*at].stored.covered_bytes;
         self.if_enough(
             Vec::from_iter((0..groups.len()).filter(|at| covered_bytes(at) > 0)),
@@ -163,7 +163,7 @@ impl Space {
     }
 
     /// Returns the positions of the groups whose snapshots free half of what all would, at the least cost.
-    pub fn longest_logs(&self, groups: &[Usage]) -> Vec<usize> {
+    pub(crate) fn longest_logs(&self, groups: &[Usage]) -> Vec<usize> {
         let gain_bytes = |at: &usize| {
             let Usage { stored, live_bytes, .. } = groups[*at];
             stored.uncovered_bytes + stored.image_bytes.saturating_sub(live_bytes)
@@ -184,7 +184,7 @@ impl Space {
     }
 
     /// Whether a log of this size should copy its needed entries, of `live_bytes`, to free the rest.
-    pub fn shrinking_pays(&self, log_bytes: u64, live_bytes: u64) -> bool {
+    pub(crate) fn shrinking_pays(&self, log_bytes: u64, live_bytes: u64) -> bool {
         let gain_bytes = log_bytes.saturating_sub(live_bytes);
         pays(gain_bytes, live_bytes) && gain_bytes >= self.gain_bytes_min
     }

@@ -36,7 +36,7 @@ impl Stall {
         self.duration
     }
 
-    pub fn is_stalled(&self) -> bool {
+    pub(crate) fn is_stalled(&self) -> bool {
         self.duration >= Duration::from_millis(STALLED_MS_MIN)
     }
 

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// The reason in `drops` for datagrams that the kernel dropped.
-pub const BY_KERNEL: &str = "kernel";
+pub(crate) const BY_KERNEL: &str = "kernel";
 
 /// The limit for the groups in a status, which must fit into a message. The other fields are far
 /// smaller.
@@ -40,7 +40,7 @@ pub struct Process {
 }
 
 /// Returns the status of the node. `client_count`: the number of known client addresses.
-pub fn report(driver: &Driver, host: &dyn Host, client_count: usize) -> String {
+pub(crate) fn report(driver: &Driver, host: &dyn Host, client_count: usize) -> String {
     let Driver { process, groups, drops, .. } = driver;
     let admission = &driver.peers.admission;
     let Process { node, boot, started, .. } = process;
@@ -108,7 +108,7 @@ fn fitting<T: serde::Serialize>(
 
 /// Returns the members of the group at position `at` as this node knows them, and the state of its
 /// own replica. `refusal`: why the replica has refused a change.
-pub fn members(
+pub(crate) fn members(
     admission: &Admission,
     at: usize,
     groups: &Groups,

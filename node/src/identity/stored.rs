@@ -53,7 +53,7 @@ impl Stored {
     /// Whether this directory has or had `version`. If not, the version belongs to another copy. Two
     /// copies count alike, so only the random bits distinguish their versions. A version before all
     /// remembered ones counts as had.
-    pub fn has_had(&self, version: Version) -> bool {
+    pub(crate) fn has_had(&self, version: Version) -> bool {
         let Stored { record, earlier, .. } = self;
         let oldest = earlier.first().unwrap_or(&record.version);
         version.count() < oldest.count()
@@ -62,7 +62,7 @@ impl Stored {
     }
 
     /// Returns the id of the cluster that these founders form. Call it once all their disks are recorded.
-    pub fn id_of_founders(&self) -> ClusterId {
+    pub(crate) fn id_of_founders(&self) -> ClusterId {
         let Record { peers, disk, .. } = &self.record;
         let peers = peers.iter().map(|(node, known)| (*node, known.disk));
         let mut founders: Vec<_> = peers.chain([(self.record.node(), *disk)]).collect();

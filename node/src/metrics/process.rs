@@ -7,7 +7,7 @@ use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Adds the metrics of this process. Leaves out those that the system does not report.
-pub fn write(page: &mut Page, started: SystemTime) {
+pub(crate) fn write(page: &mut Page, started: SystemTime) {
     let started_s = started.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     page.gauge("process_start_time_seconds", "Start of the process, since 1970.", started_s);
     let stat = fs::read("/proc/self/stat").unwrap_or_default();

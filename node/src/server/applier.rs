@@ -11,10 +11,10 @@ use crate::wal::Waker;
 use std::io;
 use std::time::Instant;
 
-pub type Applier = Worker<CostlyEntry, Applied>;
+pub(super) type Applier = Worker<CostlyEntry, Applied>;
 
 /// Starts the thread, which calls `wake` after each entry.
-pub fn start(wake: Waker) -> io::Result<Applier> {
+pub(super) fn start(wake: Waker) -> io::Result<Applier> {
     Worker::start("apply", wake, |CostlyEntry { at, index, entry, mut store }| {
         let started = Instant::now();
         let reply = store.apply(index, &entry);

@@ -41,7 +41,7 @@ pub fn format(plan: &Member, join: bool) -> Result<(), Failure> {
 
 /// Lets a node with an empty directory join as a guest, unless it may be a founder of a new cluster: then no
 /// member shows that the cluster has served. Returns whether it joins.
-pub fn join(
+pub(super) fn join(
     plan: &Member,
     cluster: &Cluster,
     secret: Option<&Secret>,
@@ -61,7 +61,7 @@ pub fn join(
 
 /// Fails if a formatted founder is about to form a cluster alone, while members of an earlier one wait for it.
 /// `format` cannot know that: it may run on another machine, or while they are unreachable.
-pub fn check_first_start(
+pub(crate) fn check_first_start(
     plan: &Member,
     cluster: &Cluster,
     socket: &mut Socket,

@@ -14,7 +14,7 @@ use std::path::Path;
 /// The file of the next snapshot exceeds the present state by more than this fraction, so that the state can grow.
 const HEADROOM_FRACTION: u64 = 32;
 
-pub fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
+pub(super) fn measure<S: Storage>(images: &Images<S>, claim: &Claim) -> Volume {
     let Images { storage, dir, .. } = images;
     let free_bytes =
         || storage.free_bytes(dir).unwrap_or(u64::MAX).min(Volume::UNLIMITED.free_bytes);

@@ -29,6 +29,6 @@ pub fn start(run: &Run) -> WorkerGuard {
 }
 
 /// Returns the number of log lines that were dropped because they were not read in time.
-pub fn dropped_lines() -> usize {
+pub(crate) fn dropped_lines() -> usize {
     DROPPED.get().map_or(0, ErrorCounter::dropped_lines)
 }

@@ -28,14 +28,14 @@ use std::{fs, io};
 const LAST_RECORD: Duration = Duration::from_secs(1);
 
 /// The open files of a data directory.
-pub struct Files {
+pub(crate) struct Files {
     pub path: PathBuf,
     pub dir: DataDir<Disk>,
     pub segments: Segments<Disk>,
     pub history: Option<history::Files>,
 }
 
-pub struct Machine {
+pub(crate) struct Machine {
     log: Writer<Disk>,
     saver: Saver,
     applier: Applier,
@@ -51,7 +51,7 @@ pub struct Machine {
 
 impl Machine {
     /// Starts the threads. They use `waker` when they have a result.
-    pub fn new(
+    pub(crate) fn new(
         files: Files,
         sync: SyncMode,
         refresher: Refresher,
@@ -83,12 +83,12 @@ impl Machine {
     }
 
     /// Sets whether snapshots are saved without pauses.
-    pub fn set_urgent(&self, is_urgent: bool) {
+    pub(crate) fn set_urgent(&self, is_urgent: bool) {
         self.is_urgent.store(is_urgent, Ordering::Relaxed);
     }
 
     /// Syncs and closes the log, and records its end.
-    pub fn close(self) -> io::Result<()> {
+    pub(crate) fn close(self) -> io::Result<()> {
         self.recorder.give((None, self.log.close()?));
         self.recorder.finish(LAST_RECORD)
     }

@@ -92,14 +92,14 @@ mod glibc {
     }
 
     /// Returns free memory to the system. By itself, the allocator shrinks only the end of its heap.
-    pub fn release_free() {
+    pub(crate) fn release_free() {
         malloc_trim(0);
     }
 
     /// Makes threads that have not allocated yet share one heap, so that each can use what another has freed.
     /// Large blocks get their own mappings: a growing list would leave a gap in the heap at each reallocation, and
     /// `ulimit -d` counts those gaps.
-    pub fn keep_heap_small() {
+    pub(crate) fn keep_heap_small() {
         mallopt(M_ARENA_MAX, 1);
         mallopt(M_MMAP_THRESHOLD, LIST_BYTES);
         mallopt(M_TRIM_THRESHOLD, 2 * LIST_BYTES);
@@ -108,9 +108,9 @@ mod glibc {
 
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 mod glibc {
-    pub fn release_free() {}
+    pub(crate) fn release_free() {}
 
-    pub fn keep_heap_small() {}
+    pub(crate) fn keep_heap_small() {}
 }
 
 pub(super) use glibc::{keep_heap_small, release_free};

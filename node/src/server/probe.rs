@@ -32,7 +32,7 @@ pub struct Probe {
 }
 
 /// The loop's end of a [`Probe`].
-pub struct Sampler {
+pub(crate) struct Sampler {
     is_wanted: Arc<AtomicBool>,
     samples: SyncSender<Sample>,
 }
@@ -42,7 +42,7 @@ pub struct Sampler {
 pub struct Unresponsive;
 
 /// Returns both ends. `waker` wakes the loop.
-pub fn connect(
+pub(crate) fn connect(
     process: &Process,
     machine: &Machine,
     cluster_name: &str,
@@ -109,7 +109,7 @@ impl Probe {
 
 impl Sampler {
     /// Takes a sample if a scraper waits for one.
-    pub fn serve(&self, sample: impl FnOnce() -> Sample) {
+    pub(crate) fn serve(&self, sample: impl FnOnce() -> Sample) {
         if self.is_wanted.load(Ordering::SeqCst) {
             self.is_wanted.store(false, Ordering::SeqCst);
             let _ = self.samples.try_send(sample());

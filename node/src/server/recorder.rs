@@ -15,10 +15,10 @@ const FULL: Duration = Duration::from_secs(1);
 /// A thread that replaces the content of the identity file, and returns it once it is durable. Each
 /// order contains the position up to which the log is durable. Without a content, only this position
 /// changes.
-pub type Recorder = Worker<(Option<Stored>, Position), Stored>;
+pub(super) type Recorder = Worker<(Option<Stored>, Position), Stored>;
 
 /// Starts the thread, which keeps the directory locked.
-pub fn start(mut dir: DataDir<Disk>, wake: Waker) -> io::Result<Recorder> {
+pub(super) fn start(mut dir: DataDir<Disk>, wake: Waker) -> io::Result<Recorder> {
     Worker::start("identity", wake, move |(stored, log): (Option<Stored>, Position)| {
         let mut stored = stored.unwrap_or_else(|| dir.stored().clone());
         stored.record.log = Some(log);

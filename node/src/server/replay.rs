@@ -31,7 +31,7 @@ const BASE_BYTES: u64 = 72 << 20;
 /// What a start may allocate between two checks.
 const STEP_BYTES: u64 = 8 << 20;
 
-pub struct Replay<'a, S: Storage> {
+pub(super) struct Replay<'a, S: Storage> {
     pub images: &'a Images<S>,
     pub log: &'a Batcher,
     pub guard: &'a MemoryGuard,
@@ -39,7 +39,7 @@ pub struct Replay<'a, S: Storage> {
 
 /// Ends a start before the memory does, which would end the process without a word.
 #[derive(Clone, Copy)]
-pub struct MemoryGuard {
+pub(super) struct MemoryGuard {
     memory_bytes: u64,
     /// The size of the snapshots, and of the entries after them.
     data_bytes: u64,
@@ -55,7 +55,7 @@ struct Guarded {
 
 impl<S: Storage> Replay<'_, S> {
     /// Returns the replica, and the cost of the entries that it has applied.
-    pub fn run(
+    pub(super) fn run(
         &self,
         config: Config,
         initial: Store,
@@ -122,7 +122,7 @@ impl<S: Storage> Replay<'_, S> {
 }
 
 impl MemoryGuard {
-    pub fn new<S: Storage>(
+    pub(super) fn new<S: Storage>(
         memory_bytes: u64,
         images: &Images<S>,
         groups: &BTreeMap<GroupId, Durable>,
@@ -140,7 +140,7 @@ impl MemoryGuard {
     }
 
     /// Fails if a file of the log in `dir` does not fit the memory. A start reads each as a whole.
-    pub fn check_log(memory_bytes: u64, dir: &Path) -> Result<(), Failure> {
+    pub(crate) fn check_log(memory_bytes: u64, dir: &Path) -> Result<(), Failure> {
         let mut data_bytes = 0;
         let (mut written_bytes, mut length_bytes) = (0, 0);
         for entry in fs::read_dir(dir).into_iter().flatten().flatten() {

@@ -20,10 +20,10 @@ use tracing::{info, warn};
 const NICENESS: i32 = 10;
 
 /// A thread that saves snapshots, removes files, measures the disk, and frees states.
-pub type Saver = Worker<Order, JobResult>;
+pub(crate) type Saver = Worker<Order, JobResult>;
 
 /// Starts the thread, which calls `wake` after each result. It goes on if a snapshot cannot be saved.
-pub fn start(
+pub(crate) fn start(
     images: Images<Disk>,
     mut history: Option<history::Files>,
     wake: Waker,

@@ -30,7 +30,7 @@ use tracing::{info, warn};
 const START_BYTES: u64 = 1 << 20;
 
 /// Reads the cluster file. Also returns the address to bind: `listen`, or else the one in the file.
-pub fn load(
+pub(crate) fn load(
     member: &Member,
     listen: Option<SocketAddr>,
 ) -> Result<(Cluster, Option<Secret>, SocketAddr), Failure> {
@@ -64,7 +64,7 @@ pub fn load(
 }
 
 /// Opens the data directory, and recovers or creates its content. `keeps_history`: whether the history has files.
-pub fn open(
+pub(crate) fn open(
     member: &Member,
     run: &Run,
     (keeps_history, settings): (bool, &Settings),

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// A thread that carries out orders, one after the other.
-pub struct Worker<Order, Done> {
+pub(crate) struct Worker<Order, Done> {
     name: &'static str,
     orders: Sender<Order>,
     results: Receiver<io::Result<Done>>,
@@ -16,7 +16,7 @@ pub struct Worker<Order, Done> {
 impl<Order: Send + 'static, Done: Send + 'static> Worker<Order, Done> {
     /// Starts the thread, which passes each order to `carry_out`. It calls `wake` after each
     /// result, and ends after the first failure.
-    pub fn start(
+    pub(crate) fn start(
         name: &'static str,
         wake: Waker,
         mut carry_out: impl FnMut(Order) -> io::Result<Option<Done>> + Send + 'static,
@@ -39,13 +39,13 @@ impl<Order: Send + 'static, Done: Send + 'static> Worker<Order, Done> {
     }
 
     /// Gives an order to the thread.
-    pub fn give(&self, order: Order) {
+    pub(crate) fn give(&self, order: Order) {
         // If the thread has ended, `result` reports it.
         let _ = self.orders.send(order);
     }
 
     /// Waits until all orders have been carried out, but at most for `timeout`.
-    pub fn finish(self, timeout: Duration) -> io::Result<()> {
+    pub(crate) fn finish(self, timeout: Duration) -> io::Result<()> {
         let deadline = Instant::now() + timeout;
         let remaining = || deadline.saturating_duration_since(Instant::now());
         drop(self.orders);
@@ -56,7 +56,7 @@ impl<Order: Send + 'static, Done: Send + 'static> Worker<Order, Done> {
     }
 
     /// Returns the next result; none if there is none yet. After the first failure, always fails.
-    pub fn result(&self) -> io::Result<Option<Done>> {
+    pub(crate) fn result(&self) -> io::Result<Option<Done>> {
         match self.results.try_recv() {
             Ok(result) => result.map(Some),
             Err(TryRecvError::Empty) => Ok(None),

@@ -30,7 +30,7 @@ const _: () = assert!(BLOCK_BYTES + SMALL_BYTES_MAX + AHEAD_BYTES <= BUFFER_BYTE
 /// Invariant: the aligned part of `memory` starts with the bytes of the block that contains `end`, up
 /// to `end`.
 #[derive(Debug)]
-pub struct Appender {
+pub(super) struct Appender {
     file: File,
     memory: Vec<u8>,
     end: u64,
@@ -41,7 +41,7 @@ pub struct Appender {
 
 impl Appender {
     /// Continues the file after its first `end` bytes. Fails if the file system has no direct access.
-    pub fn open(path: &Path, end: u64) -> io::Result<Appender> {
+    pub(super) fn open(path: &Path, end: u64) -> io::Result<Appender> {
         let file = OpenOptions::new().read(true).write(true).custom_flags(direct()?).open(path)?;
         let (memory, size_bytes) = (vec![0; BUFFER_BYTES + BLOCK_BYTES], file.metadata()?.len());
         let mut appender = Appender { file, memory, end, written: end, size_bytes };
@@ -53,13 +53,13 @@ impl Appender {
     }
 
     /// Returns the offset of the next byte.
-    pub fn end(&self) -> u64 {
+    pub(super) fn end(&self) -> u64 {
         self.end
     }
 
     /// Appends `bytes`. The file may grow by zeros up to the end of the last block. After an error it
     /// is unknown what was written, and the appender must not be used again.
-    pub fn append(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+    pub(super) fn append(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         let (buffer, is_small) = (aligned(&mut self.memory), bytes.len() <= SMALL_BYTES_MAX);
         while !bytes.is_empty() {
             let (start, kept) = block_of(self.end);

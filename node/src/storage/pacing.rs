@@ -11,19 +11,20 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// How to go on writing a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Pacing {
+pub(super) struct Pacing {
     /// The time before the next piece, in which the log has the disk.
     pub pause: Duration,
     pub piece_bytes: usize,
 }
 
 impl Pacing {
-    pub const FULL_SPEED: Pacing = Pacing { pause: Duration::ZERO, piece_bytes: PIECE_BYTES };
+    pub(crate) const FULL_SPEED: Pacing =
+        Pacing { pause: Duration::ZERO, piece_bytes: PIECE_BYTES };
     /// For a disk whose speed is not known yet.
-    pub const FIRST: Pacing = Pacing { pause: Duration::ZERO, piece_bytes: PIECE_BYTES_MIN };
+    pub(super) const FIRST: Pacing = Pacing { pause: Duration::ZERO, piece_bytes: PIECE_BYTES_MIN };
 
     /// Returns the pacing after a piece that has kept the disk `busy`.
-    pub fn next(self, busy: Duration, is_urgent: bool) -> Pacing {
+    pub(super) fn next(self, busy: Duration, is_urgent: bool) -> Pacing {
         if is_urgent {
             return Pacing::FULL_SPEED;
         }

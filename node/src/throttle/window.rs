@@ -18,7 +18,7 @@ const LATENCY_STEP: Duration = Duration::from_millis(200);
 const SLOT: Duration = Duration::from_millis(25);
 
 #[derive(Clone)]
-pub struct Window {
+pub(super) struct Window {
     /// The number of windows among which the constant parts of the limit are divided.
     sharers: u64,
     in_flight_bytes: u64,
@@ -55,7 +55,7 @@ pub struct Permit {
 }
 
 impl Window {
-    pub fn new(sharers: u64, now: Instant) -> Window {
+    pub(super) fn new(sharers: u64, now: Instant) -> Window {
         Window {
             sharers,
             in_flight_bytes: 0,
@@ -72,27 +72,27 @@ impl Window {
     }
 
     /// The time within which a write that starts now will very likely have arrived. Zero unless writes flow.
-    pub fn needed_time(&self) -> Duration {
+    pub(crate) fn needed_time(&self) -> Duration {
         self.service_time * 3 / 2
     }
 
-    pub fn has_room(&self) -> bool {
+    pub(super) fn has_room(&self) -> bool {
         self.in_flight_bytes < self.limit_bytes
     }
 
     /// Whether so much is on its way that the needed time is that of the present load.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         2 * self.in_flight_bytes > self.limit_bytes
     }
 
-    pub fn start(&mut self, size_bytes: u64, now: Instant) -> Permit {
+    pub(super) fn start(&mut self, size_bytes: u64, now: Instant) -> Permit {
         let is_alone = self.in_flight_bytes == 0;
 
         self.in_flight_bytes += size_bytes;
         Permit { size_bytes, started: now, is_alone, delivered: None }
     }
 
-    pub fn finish(&mut self, mut permit: Permit, has_succeeded: bool, now: Instant) {
+    pub(super) fn finish(&mut self, mut permit: Permit, has_succeeded: bool, now: Instant) {
         if has_succeeded {
             self.deliver(&mut permit, now);
             self.sync_time = (self.sync_time * 7 + (now - permit.delivered.unwrap_or(now))) / 8;
@@ -102,7 +102,7 @@ impl Window {
     }
 
     /// Frees the room of a write that has reached a quorum.
-    pub fn deliver(&mut self, permit: &mut Permit, now: Instant) {
+    pub(super) fn deliver(&mut self, permit: &mut Permit, now: Instant) {
         if permit.delivered.is_some() {
             return;
         }
@@ -121,7 +121,7 @@ impl Window {
     }
 
     /// Updates the limit, at the start of each slot.
-    pub fn advance(&mut self, now: Instant) {
+    pub(super) fn advance(&mut self, now: Instant) {
         if now < self.slot_end {
             return;
         }

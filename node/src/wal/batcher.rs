@@ -174,7 +174,7 @@ impl Batcher {
     }
 
     /// Records how far the files are written.
-    pub fn set_progress(&mut self, progress: Progress) {
+    pub(crate) fn set_progress(&mut self, progress: Progress) {
         self.progress = progress;
     }
 

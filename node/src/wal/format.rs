@@ -45,7 +45,7 @@ pub const HEADER_BYTES: usize = 48;
 /// The size of a record without its content.
 pub const FRAME_BYTES: usize = 13;
 /// The size of an encoded [mark](Item::Mark).
-pub const MARK_BYTES: usize = FRAME_BYTES + 16;
+pub(crate) const MARK_BYTES: usize = FRAME_BYTES + 16;
 
 const MAGIC: [u8; 8] = *b"QUORWAL\n";
 const GROUP_AT: usize = 8;
@@ -58,7 +58,7 @@ const APPEND: u8 = 4;
 const SYNC: u8 = 5;
 const DECIDED: u8 = 6;
 const TRIM: u8 = 7;
-pub(super) const CHECKPOINT: u8 = 8;
+pub(crate) const CHECKPOINT: u8 = 8;
 const MARK: u8 = 9;
 const COPY: u8 = 10;
 const UPGRADES: u8 = 128;
@@ -135,7 +135,7 @@ impl Header {
     }
 
     /// As [`Header::decode`], for the format with the version `expected`.
-    pub(super) fn decode_version(bytes: &[u8], expected: u16) -> Result<Header, BadHeader> {
+    pub(crate) fn decode_version(bytes: &[u8], expected: u16) -> Result<Header, BadHeader> {
         let header = bytes.first_chunk::<HEADER_BYTES>().ok_or(BadHeader::Damaged)?;
         let (magic, fields) = header.split_at(MAGIC.len());
         let Ok((version, fields, checksum)) = read_header(&mut Reader(fields)) else {
@@ -221,7 +221,7 @@ pub fn take(bytes: &[u8]) -> Result<(Item, usize), Bad> {
 }
 
 /// Verifies the checksum of the record at the start of `bytes`. Returns its group, kind and content.
-pub(super) fn frame(bytes: &[u8]) -> Result<(GroupId, u8, &[u8]), Bad> {
+pub(crate) fn frame(bytes: &[u8]) -> Result<(GroupId, u8, &[u8]), Bad> {
     let mut frame = Reader(bytes);
     let header = (frame.u32(), frame.u32(), frame.u32(), frame.u8());
     let (Ok(length), Ok(checksum), Ok(group), Ok(kind)) = header else {
@@ -237,7 +237,7 @@ pub(super) fn frame(bytes: &[u8]) -> Result<(GroupId, u8, &[u8]), Bad> {
 
 /// Returns the highest durable position named by any mark in `bytes`, if there is a mark. `bytes`:
 /// a part of the segment with this salt; it need not start with a record.
-pub fn furthest_mark(salt: u64, bytes: &[u8]) -> Option<u64> {
+pub(crate) fn furthest_mark(salt: u64, bytes: &[u8]) -> Option<u64> {
     let is_candidate = |window: &&[u8]| {
         window[KIND_AT] == MARK && window[FRAME_BYTES..][..8] == salt.to_le_bytes()
     };
@@ -272,7 +272,7 @@ fn checksum_of(record: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&record[..4]), &record[GROUP_AT..])
 }
 
-pub(super) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Malformed> {
+pub(crate) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Malformed> {
     let mut from = Reader(content);
     let from = &mut from;
     let item = match kind & !LEVELS {
@@ -329,6 +329,6 @@ fn put_ballot<'a>(to: Writer<'a>, ballot: &Ballot) -> Writer<'a> {
     to.u64(ballot.round).u8(ballot.priority).node(ballot.node)
 }
 
-pub(super) fn ballot(from: &mut Reader<'_>) -> Result<Ballot, Malformed> {
+pub(crate) fn ballot(from: &mut Reader<'_>) -> Result<Ballot, Malformed> {
     Ok(Ballot { round: from.u64()?, priority: from.u8()?, node: from.node()? })
 }

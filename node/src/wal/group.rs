@@ -18,7 +18,7 @@ const ENTRY_OVERHEAD_BYTES: u64 = 4;
 /// Invariant: `durable` is the state that results from the group's records in segment `needed` and
 /// later ones.
 #[derive(Clone)]
-pub struct Group {
+pub(crate) struct Group {
     pub durable: Durable,
     pub needed: u64,
     pub locations: Locations,
@@ -40,14 +40,14 @@ struct Copying {
 
 impl Group {
     /// Creates a group whose needed records are in `segment` and later ones.
-    pub fn new(durable: Durable, segment: u64) -> Group {
+    pub(crate) fn new(durable: Durable, segment: u64) -> Group {
         let places = VecDeque::from([(durable.log().first(), segment)]);
         Group { durable, needed: segment, locations: Locations::default(), places, copying: None }
     }
 
     /// Applies a record that is in `segment` or a later one. Fails if the record contradicts
     /// earlier ones; then nothing changes.
-    pub fn add(&mut self, record: &Record, segment: u64) -> Result<(), Contradiction> {
+    pub(crate) fn add(&mut self, record: &Record, segment: u64) -> Result<(), Contradiction> {
         self.durable.replay(record)?;
         let from = match record {
             Record::Append { index, .. } => *index,
@@ -66,7 +66,7 @@ impl Group {
 
     /// Records that there is a checkpoint in `segment` or a later one, so that the records that it
     /// replaces are not needed any more.
-    pub fn checkpointed(&mut self, segment: u64) {
+    pub(crate) fn checkpointed(&mut self, segment: u64) {
         let log = self.durable.log();
         self.locations.trim(log.first());
         self.copying.take_if(|copying| copying.end <= log.first());
@@ -78,27 +78,27 @@ impl Group {
     }
 
     /// Appends a checkpoint to a batch that will be written to `segment` or a later one.
-    pub fn checkpoint(&mut self, segment: u64, batch: &mut Vec<u8>) {
+    pub(crate) fn checkpoint(&mut self, segment: u64, batch: &mut Vec<u8>) {
         let summary = self.durable.summary().expect("a group in the log was created there");
         format::put_checkpoint(&summary, batch);
         self.checkpointed(segment);
     }
 
     /// The entry that [`Group::copy`] appends next.
-    pub fn next_copied(&self) -> Index {
+    pub(crate) fn next_copied(&self) -> Index {
         let next = self.copying.as_ref().map_or(Index::ZERO, |copying| copying.next);
         next.max(self.durable.log().first())
     }
 
     /// The size of the entries that [`Group::copy`] has yet to append, as records contain them.
-    pub fn uncopied_bytes(&self) -> u64 {
+    pub(crate) fn uncopied_bytes(&self) -> u64 {
         let log = self.durable.log();
         let end = self.copying.as_ref().map_or(log.accepted(), |copying| copying.end);
         self.recorded_bytes(self.next_copied().min(end)..end)
     }
 
     /// The size of these entries, as records contain them.
-    pub fn recorded_bytes(&self, Range { start, end }: Range<Index>) -> u64 {
+    pub(crate) fn recorded_bytes(&self, Range { start, end }: Range<Index>) -> u64 {
         let log = self.durable.log();
         log.position_bytes(end) - log.position_bytes(start)
             + ENTRY_OVERHEAD_BYTES * end.since(start)
@@ -107,7 +107,7 @@ impl Group {
     /// Appends copies of loaded entries, up to about `bytes_max`, to a batch that will be written to
     /// `segment` or a later one. After the last entry, the group needs no segment from before the
     /// start of the copy. Returns the entries of the record, and its place in the batch.
-    pub fn copy(
+    pub(crate) fn copy(
         &mut self,
         segment: u64,
         bytes_max: usize,

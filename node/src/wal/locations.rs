@@ -12,7 +12,7 @@ const GAP_BYTES_MAX: u64 = 4 << 10;
 
 /// The entries that a record has.
 #[derive(Clone, Copy)]
-pub struct Written {
+pub(crate) struct Written {
     pub from: Index,
     pub end: Index,
     /// Whether they are a copy. Otherwise the log ends with them.
@@ -21,7 +21,7 @@ pub struct Written {
 
 /// Some records in a segment. Those of the group have consecutive entries, up to `end` at least.
 #[derive(Clone, Copy, Debug)]
-pub struct Location {
+pub(crate) struct Location {
     pub end: Index,
     pub start: Position,
     pub size_bytes: u64,
@@ -29,7 +29,7 @@ pub struct Location {
 
 /// Invariant: the entries of the locations do not overlap.
 #[derive(Clone, Default)]
-pub struct Locations {
+pub(crate) struct Locations {
     by_first_entry: BTreeMap<Index, Location>,
     /// The location that has the last record.
     latest: Option<Index>,
@@ -37,7 +37,7 @@ pub struct Locations {
 
 impl Written {
     /// None for an item without entries.
-    pub fn of_item(item: &Item) -> Option<(GroupId, Written, &Entries)> {
+    pub(crate) fn of_item(item: &Item) -> Option<(GroupId, Written, &Entries)> {
         match item {
             Item::Record(group, record) => {
                 Written::of(record).map(|(written, entries)| (*group, written, entries))
@@ -49,7 +49,7 @@ impl Written {
         }
     }
 
-    pub fn of(record: &Record) -> Option<(Written, &Entries)> {
+    pub(crate) fn of(record: &Record) -> Option<(Written, &Entries)> {
         let (Record::Append { index: from, entries, .. } | Record::Sync { from, entries, .. }) =
             record
         else {
@@ -58,7 +58,7 @@ impl Written {
         Some((Written { is_copy: false, ..Written::copy(*from, entries) }, entries))
     }
 
-    pub fn copy(from: Index, entries: &Entries) -> Written {
+    pub(crate) fn copy(from: Index, entries: &Entries) -> Written {
         // The index of a damaged record is refused later.
         Written { from, end: Index(from.0.saturating_add(entries.len() as u64)), is_copy: true }
     }
@@ -66,7 +66,7 @@ impl Written {
 
 impl Locations {
     /// Adds the next record of the group, in the order of the files.
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         Written { from, end, is_copy }: Written,
         start: Position,
@@ -94,7 +94,7 @@ impl Locations {
     }
 
     /// Forgets the entries before `first`.
-    pub fn trim(&mut self, first: Index) {
+    pub(crate) fn trim(&mut self, first: Index) {
         while let Some(entry) =
             self.by_first_entry.first_entry().filter(|entry| entry.get().end <= first)
         {
@@ -103,7 +103,7 @@ impl Locations {
     }
 
     /// Returns the location of an entry.
-    pub fn of(&self, index: Index) -> Option<Location> {
+    pub(crate) fn of(&self, index: Index) -> Option<Location> {
         let (_, location) = self.by_first_entry.range(..=index).next_back()?;
         (index < location.end).then_some(*location)
     }
@@ -122,7 +122,7 @@ impl Locations {
 }
 
 /// Returns the entries of `group` with these indexes, from the records of their location. None if those are damaged.
-pub fn extract(
+pub(crate) fn extract(
     mut records: &[u8],
     group: GroupId,
     mut wanted: Range<Index>,

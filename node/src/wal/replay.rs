@@ -18,7 +18,7 @@ use std::path::Path;
 
 /// The content of a log.
 #[derive(Default)]
-pub struct Found {
+pub(crate) struct Found {
     /// The state of each group.
     pub groups: BTreeMap<GroupId, Group>,
     /// The size of an incomplete write after the last good record, which was removed.
@@ -27,7 +27,7 @@ pub struct Found {
 
 /// A format of segments.
 #[derive(Clone, Copy)]
-pub struct Layout {
+pub(crate) struct Layout {
     /// The version in the header.
     pub version: u16,
     /// Decodes the record at the start of some bytes.
@@ -35,10 +35,10 @@ pub struct Layout {
 }
 
 /// The items that one record stands for, and its size.
-pub type Taken = ([Option<Item>; 2], usize);
+pub(crate) type Taken = ([Option<Item>; 2], usize);
 
 impl Layout {
-    pub const CURRENT: Layout = Layout {
+    pub(crate) const CURRENT: Layout = Layout {
         version: format::VERSION,
         take: |bytes| {
             format::take(bytes).map(|(item, size_bytes)| ([Some(item), None], size_bytes))
@@ -56,7 +56,7 @@ pub fn groups<S: Storage>(
 }
 
 /// As [`groups`], for any format. Also returns the end of the last good record, if there is a log.
-pub fn inspect<S: Storage>(
+pub(crate) fn inspect<S: Storage>(
     storage: &S,
     dir: &Path,
     options: Options,
@@ -74,7 +74,7 @@ pub fn inspect<S: Storage>(
 
 /// Reads the log in a directory, removes a torn tail, and prepares the log for writing. If there is
 /// no log and never was one, creates it. Unloads all entries whenever it has read `loaded_bytes_max`.
-pub fn open<S: Storage>(
+pub(crate) fn open<S: Storage>(
     storage: S,
     dir: &Path,
     options: Options,

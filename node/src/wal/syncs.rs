@@ -37,17 +37,17 @@ impl Default for Syncs {
 
 impl Syncs {
     /// Records a sync. Does not allocate.
-    pub fn record(&mut self, time: Duration) {
+    pub(super) fn record(&mut self, time: Duration) {
         let time_us = u64::try_from(time.as_micros()).unwrap_or(LONGEST_US);
         self.0.saturating_record(time_us);
         self.1.record(time);
     }
 
-    pub fn histogram(&self) -> metrics::Histogram {
+    pub(super) fn histogram(&self) -> metrics::Histogram {
         self.1.clone()
     }
 
-    pub fn times(&self) -> SyncTimes {
+    pub(super) fn times(&self) -> SyncTimes {
         let Syncs(histogram, _) = self;
         SyncTimes {
             count: histogram.len(),

@@ -25,7 +25,7 @@ const SLOW: Duration = Duration::from_millis(50);
 const FULL_PAUSE: Duration = Duration::from_millis(20);
 
 /// Passes batches to the log's files, in the caller's thread or in a background thread.
-pub struct Writer<S: Storage> {
+pub(crate) struct Writer<S: Storage> {
     shared: Arc<Shared>,
     /// Writes in the caller's thread, until there is a background thread.
     here: Option<Committer<S>>,
@@ -62,7 +62,7 @@ struct State {
 
 impl<S: Storage> Writer<S> {
     /// Creates a writer that blocks the caller.
-    pub fn here(segments: Segments<S>) -> Writer<S> {
+    pub(crate) fn here(segments: Segments<S>) -> Writer<S> {
         let state = State {
             pending: Batch::default(),
             progress: segments.progress(),
@@ -83,14 +83,14 @@ impl<S: Storage> Writer<S> {
 
     /// Lets a write that finds the disk full wait for room. Without a background thread, the caller must then call
     /// [`Writer::write_here`] regularly.
-    pub fn await_room(&mut self) {
+    pub(crate) fn await_room(&mut self) {
         if let Some(committer) = &mut self.here {
             committer.awaits_room = true;
         }
     }
 
     /// Starts a thread that writes from now on.
-    pub fn into_background(mut self, waker: Waker) -> io::Result<Writer<S>> {
+    pub(crate) fn into_background(mut self, waker: Waker) -> io::Result<Writer<S>> {
         if let Some(committer) = self.here.take() {
             let shared = self.shared.clone();
             shared.lock().syncs = Syncs::default();
@@ -101,7 +101,7 @@ impl<S: Storage> Writer<S> {
     }
 
     /// Takes the content of `batch` to write it, and leaves `batch` empty.
-    pub fn hand_over(&mut self, batch: &mut Batch) -> io::Result<()> {
+    pub(crate) fn hand_over(&mut self, batch: &mut Batch) -> io::Result<()> {
         let mut state = self.shared.working()?;
         if state.pending.is_empty() {
             self.shared.wake.notify_one();
@@ -112,7 +112,7 @@ impl<S: Storage> Writer<S> {
     }
 
     /// Writes what is pending and need not wait, unless there is a background thread.
-    pub fn write_here(&mut self) -> io::Result<()> {
+    pub(crate) fn write_here(&mut self) -> io::Result<()> {
         let Some(committer) = &mut self.here else { return Ok(()) };
         loop {
             let has_pending = !self.shared.working()?.pending.is_empty();
@@ -129,27 +129,27 @@ impl<S: Storage> Writer<S> {
     }
 
     /// Returns the progress of the log, or the first failure, which is permanent.
-    pub fn progress(&self) -> io::Result<Progress> {
+    pub(crate) fn progress(&self) -> io::Result<Progress> {
         Ok(self.shared.working()?.progress)
     }
 
     /// Returns the commits since the last call.
-    pub fn take_commits(&self) -> Vec<Commit> {
+    pub(crate) fn take_commits(&self) -> Vec<Commit> {
         std::mem::take(&mut self.shared.lock().commits)
     }
 
     /// Returns the durations of the thread's syncs; none if there is no thread.
-    pub fn syncs(&self) -> Option<SyncTimes> {
+    pub(crate) fn syncs(&self) -> Option<SyncTimes> {
         self.thread.as_ref().map(|_| self.shared.lock().syncs.times())
     }
 
     /// As [`Self::syncs`], for the metrics; empty if there is no thread.
-    pub fn sync_histogram(&self) -> crate::metrics::Histogram {
+    pub(crate) fn sync_histogram(&self) -> crate::metrics::Histogram {
         self.thread.as_ref().map(|_| self.shared.lock().syncs.histogram()).unwrap_or_default()
     }
 
     /// Writes pending batches and a last mark. Returns the end of the log.
-    pub fn close(mut self) -> io::Result<Position> {
+    pub(crate) fn close(mut self) -> io::Result<Position> {
         let committer = self.stop();
         self.progress()?;
         committer.expect("a panic of the thread is recorded as a failure").segments.close()

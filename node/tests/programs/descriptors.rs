@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 /// Returns a pipe that has no reader in any process.
-pub fn closed_pipe() -> PipeWriter {
+pub(crate) fn closed_pipe() -> PipeWriter {
     let (reader, mut writer) = io::pipe().expect("a pipe");
     drop(reader);
     let error = io::copy(&mut io::repeat(0), &mut writer).expect_err("the input has no end");
@@ -17,7 +17,7 @@ pub fn closed_pipe() -> PipeWriter {
 }
 
 /// Waits until no UDP socket has this address. To try `bind` would occupy it again.
-pub fn wait_until_free(address: SocketAddr) {
+pub(crate) fn wait_until_free(address: SocketAddr) {
     let SocketAddr::V4(address) = address else { panic!("{address} is not IPv4") };
     let ip = u32::from_ne_bytes(address.ip().octets());
     let entry = format!(": {ip:08X}:{:04X} ", address.port());

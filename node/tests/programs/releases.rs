@@ -2,7 +2,7 @@
 
 mod directories;
 mod level_2;
-pub mod sample;
+pub(crate) mod sample;
 
 use quorate_client::status::Replica;
 use quorate_core::kv::mvcc::{LeaseId, TimerQuery};

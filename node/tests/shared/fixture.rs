@@ -18,13 +18,13 @@ use tempfile::{NamedTempFile, TempDir};
 const SEGMENT_BYTES: u64 = 64 << 20;
 
 /// A process that ends with the test.
-pub struct Process {
+pub(crate) struct Process {
     pub child: Child,
     log: Option<NamedTempFile>,
 }
 
 /// Writes the files of a new cluster into `dir`, and returns its cluster file.
-pub fn init(dir: &Path, nodes: u16, group_count: u32) -> PathBuf {
+pub(crate) fn init(dir: &Path, nodes: u16, group_count: u32) -> PathBuf {
     let (dir, name) = (dir.to_owned(), "local".to_owned());
     let init = Init { nodes, dir, group_count, replication: None, base_port: None, name };
     let file = node::config::init(&init).expect("an empty directory");
@@ -34,14 +34,14 @@ pub fn init(dir: &Path, nodes: u16, group_count: u32) -> PathBuf {
 
 /// Moves the nodes of the `cluster.json` in `dir` from 127.0.0.1 to a random loopback address, because tests run side
 /// by side.
-pub fn make_private(dir: &Path) {
+pub(crate) fn make_private(dir: &Path) {
     let (file, ip) = (dir.join("cluster.json"), loopback::private_ip().expect("randomness"));
     let text = fs::read_to_string(&file).expect("it is there");
     fs::write(file, text.replace("127.0.0.1:", &format!("{ip}:"))).expect("it is ours");
 }
 
 /// Changes the `cluster.json` in `dir`.
-pub fn edit(dir: &Path, change: impl FnOnce(&mut Value)) {
+pub(crate) fn edit(dir: &Path, change: impl FnOnce(&mut Value)) {
     let path = dir.join("cluster.json");
     let mut file = serde_json::from_slice(&fs::read(&path).expect("it is there")).expect("JSON");
     change(&mut file);
@@ -49,7 +49,7 @@ pub fn edit(dir: &Path, change: impl FnOnce(&mut Value)) {
 }
 
 /// Copies the sample of a cluster of three nodes, and gives them free addresses.
-pub fn copy_of_cluster(sample: &Path) -> TempDir {
+pub(crate) fn copy_of_cluster(sample: &Path) -> TempDir {
     let dir = copy_of(sample);
     edit(dir.path(), |file| {
         for (at, free) in loopback::free_addresses(3).expect("addresses").iter().enumerate() {
@@ -60,7 +60,7 @@ pub fn copy_of_cluster(sample: &Path) -> TempDir {
 }
 
 /// Copies a sample, and restores what git does not keep: private modes, and the zeros of logs.
-pub fn copy_of(sample: &Path) -> TempDir {
+pub(crate) fn copy_of(sample: &Path) -> TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     copy(sample, dir.path());
     dir
@@ -85,30 +85,30 @@ fn copy(from: &Path, to: &Path) {
 
 impl Process {
     /// Takes over a child whose output the test reads itself.
-    pub fn of(child: Child) -> Process {
+    pub(crate) fn of(child: Child) -> Process {
         Process { child, log: None }
     }
 
     /// Starts a program, and keeps its log.
-    pub fn launch(command: &mut Command) -> Process {
+    pub(crate) fn launch(command: &mut Command) -> Process {
         let log = NamedTempFile::new().expect("a file");
         command.stdin(Stdio::null()).stderr(log.reopen().expect("it is ours"));
         Process { child: command.spawn().expect("it runs"), log: Some(log) }
     }
 
     /// As [`Process::launch`], and waits until the node runs.
-    pub fn start(command: &mut Command) -> Process {
+    pub(crate) fn start(command: &mut Command) -> Process {
         let mut node = Process::launch(command);
         node.await_line(" started ");
         node
     }
 
-    pub fn log(&self) -> String {
+    pub(crate) fn log(&self) -> String {
         fs::read_to_string(self.log.as_ref().expect("it was launched")).expect("text")
     }
 
     /// Returns the first complete line of the log with these words. Panics if the process has ended without one.
-    pub fn line(&mut self, words: &str) -> Option<String> {
+    pub(crate) fn line(&mut self, words: &str) -> Option<String> {
         let has_ended = self.child.try_wait().expect("it is our child").is_some();
         let log = self.log();
         let line =
@@ -118,7 +118,7 @@ impl Process {
     }
 
     /// Waits for that line.
-    pub fn await_line(&mut self, words: &str) -> String {
+    pub(crate) fn await_line(&mut self, words: &str) -> String {
         let deadline = Instant::now() + Duration::from_secs(120);
         loop {
             if let Some(line) = self.line(words) {
@@ -129,7 +129,7 @@ impl Process {
         }
     }
 
-    pub fn signal(&self, signal: Signal) {
+    pub(crate) fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.child), signal).expect("it is our child");
     }
 }

@@ -17,21 +17,21 @@ const RULES: &str = include_str!("../../../scripts/alerts.yml");
 const DEADLINE: Duration = Duration::from_secs(120);
 
 /// A running node.
-pub struct Node {
+pub(crate) struct Node {
     _process: Process,
     /// The addresses in its log, up to that of the metrics.
     pub addresses: Vec<String>,
 }
 
 /// The text of `/metrics`.
-pub struct Page(pub String);
+pub(crate) struct Page(pub String);
 
 /// The values of each label of each metric.
 type Families<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>;
 
 impl Node {
     /// Starts a node with `--metrics` at a free port.
-    pub fn start(command: &mut Command) -> Node {
+    pub(crate) fn start(command: &mut Command) -> Node {
         let mut process = Process::launch(command.args(["--metrics", "127.0.0.1:0"]));
         let last = process.await_line("serves metrics");
         let log = process.log();
@@ -41,7 +41,7 @@ impl Node {
     }
 
     /// Scrapes until `is_reached`.
-    pub fn page_when(&self, is_reached: impl Fn(&Page) -> bool) -> Page {
+    pub(crate) fn page_when(&self, is_reached: impl Fn(&Page) -> bool) -> Page {
         let deadline = Instant::now() + DEADLINE;
         loop {
             let address = self.addresses.last().expect("the log names it");
@@ -60,13 +60,13 @@ impl Node {
 
 impl Page {
     /// Returns the value of a series, which is written as on the page.
-    pub fn value(&self, series: &str) -> f64 {
+    pub(crate) fn value(&self, series: &str) -> f64 {
         let value = self.0.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' '));
         value.unwrap_or_else(|| panic!("no {series} in:\n{}", self.0)).parse().expect("a number")
     }
 
     /// Checks the conventions, the lists and the rules. `has_front`: whether it is `quorate-etcd`.
-    pub fn check(&self, has_front: bool) {
+    pub(crate) fn check(&self, has_front: bool) {
         let mut families = self.families();
         // A cluster of one node has no series of these metrics.
         for (name, label) in [
@@ -143,21 +143,21 @@ impl Page {
 }
 
 /// Sends bytes, and returns all that arrives until the connection ends.
-pub fn exchange(address: &str, request: &[u8]) -> String {
+pub(crate) fn exchange(address: &str, request: &[u8]) -> String {
     let (mut stream, mut response) = (connect(address), String::new());
     stream.write_all(request).expect("the node reads");
     stream.read_to_string(&mut response).expect("the node responds");
     response
 }
 
-pub fn connect(address: &str) -> TcpStream {
+pub(crate) fn connect(address: &str) -> TcpStream {
     let stream = TcpStream::connect(address).expect("the node listens");
     stream.set_read_timeout(Some(DEADLINE)).expect("it is not zero");
     stream
 }
 
 /// Runs promtool, if it is installed.
-pub fn promtool(arguments: &[&str], input: &str) {
+pub(crate) fn promtool(arguments: &[&str], input: &str) {
     let Ok(mut child) = Command::new("promtool").args(arguments).stdin(Stdio::piped()).spawn()
     else {
         println!("skipped: promtool {} (apt-get install prometheus)", arguments[..2].join(" "));

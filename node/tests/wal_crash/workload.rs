@@ -12,20 +12,20 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-pub const NODE: NodeId = NodeId(3);
-pub const DIR: &str = "data";
+pub(crate) const NODE: NodeId = NodeId(3);
+pub(crate) const DIR: &str = "data";
 /// Small segments: a short run fills many.
-pub const SMALL: Options = Options { segment_bytes: 600, ..LARGE };
+pub(crate) const SMALL: Options = Options { segment_bytes: 600, ..LARGE };
 /// Large segments: a short run fills none.
-pub const LARGE: Options =
+pub(crate) const LARGE: Options =
     Options { node: NODE, sync: SyncMode::Always, segment_bytes: 1 << 14, durable: Some(START) };
 /// The start of every log.
 const START: Position = Position { segment: 1, offset: 0 };
 
-pub type States = BTreeMap<GroupId, Durable>;
+pub(crate) type States = BTreeMap<GroupId, Durable>;
 
 /// A node that writes random records.
-pub struct Workload {
+pub(crate) struct Workload {
     pub random: Rng,
     disk: TestDisk,
     /// The initial state, and the state after each record.
@@ -39,7 +39,7 @@ pub struct Workload {
 }
 
 /// Opens a log as a starting node does.
-pub fn start(
+pub(crate) fn start(
     disk: &TestDisk,
     options: Options,
 ) -> Result<(Opened<TestDisk>, Images<TestDisk>), String> {
@@ -61,29 +61,29 @@ pub fn start(
     Ok((opened, images))
 }
 
-pub fn image(group: GroupId, index: Index) -> Vec<u8> {
+pub(crate) fn image(group: GroupId, index: Index) -> Vec<u8> {
     format!("everything before {index} in group {}", group.0).into_bytes()
 }
 
 impl Workload {
-    pub fn new(disk: &TestDisk, seed: u64) -> Workload {
+    pub(crate) fn new(disk: &TestDisk, seed: u64) -> Workload {
         let (random, history) = (Rng::with_seed(seed), vec![States::new()]);
         Workload { random, disk: disk.clone(), history, durable: 0, idle_from: 2, shrinks: false }
     }
 
-    pub fn states(&self) -> &States {
+    pub(crate) fn states(&self) -> &States {
         self.history.last().expect("never empty")
     }
 
     /// Continues on a disk with the state that was found there.
-    pub fn resume(&mut self, disk: &TestDisk, found: States) {
+    pub(crate) fn resume(&mut self, disk: &TestDisk, found: States) {
         self.disk = disk.clone();
         self.history = vec![found];
         self.durable = 0;
     }
 
     /// Writes `batches` batches. Returns the errors of the disk.
-    pub fn run(
+    pub(crate) fn run(
         &mut self,
         wal: &mut Wal<TestDisk>,
         images: &Images<TestDisk>,

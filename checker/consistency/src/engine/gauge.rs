@@ -36,7 +36,7 @@ const GROWTH_BYTES_MIN: u64 = 1 << 20;
 const PAGE_BYTES: u64 = 4 << 10;
 
 impl Gauge {
-    pub fn new(bound_bytes: u64) -> Gauge {
+    pub(super) fn new(bound_bytes: u64) -> Gauge {
         Gauge {
             bound_bytes,
             due_at: interval(bound_bytes),
@@ -49,7 +49,7 @@ impl Gauge {
 
     /// The memory for which `estimate` probably stands.
     #[inline]
-    pub fn corrected(&mut self, estimate: u64) -> u64 {
+    pub(crate) fn corrected(&mut self, estimate: u64) -> u64 {
         let next = estimate + interval(self.bound_bytes).max(estimate / 8);
         if estimate >= self.due_at {
             self.due_at = next;

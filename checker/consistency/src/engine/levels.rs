@@ -103,7 +103,7 @@ const LEVEL_BYTES: usize = 2 * size_of::<Level>() + 384;
 const TABLE_BYTES: usize = 20;
 
 impl Layout {
-    pub fn new(calls: &[Operation<ActionId>]) -> Layout {
+    pub(super) fn new(calls: &[Operation<ActionId>]) -> Layout {
         let call = |index: u32| &calls[index as usize];
         let all = 0..calls.len() as u32;
         let mut completed: Vec<u32> = all.filter(|&at| !call(at).is_indeterminate()).collect();
@@ -147,20 +147,20 @@ impl Layout {
 
 impl Taken {
     /// Number of members of `kind` that have taken effect.
-    pub fn of(&self, kind: &Kind) -> usize {
+    pub(super) fn of(&self, kind: &Kind) -> usize {
         let has = |bit: usize| self.0.get(bit / 64).is_some_and(|word| word >> (bit % 64) & 1 == 1);
         (0..kind.members.len()).take_while(|member| has(kind.first_bit + member)).count()
     }
 
     /// The same calls, and the member of `kind` at this index.
-    pub fn with(&self, kind: &Kind, member: usize) -> Taken {
+    pub(super) fn with(&self, kind: &Kind, member: usize) -> Taken {
         let bit = kind.first_bit + member;
         let word =
             |at: usize| self.0.get(at).unwrap_or(&0) | u64::from(at == bit / 64) << (bit % 64);
         Taken((0..self.0.len().max(bit / 64 + 1)).map(word).collect())
     }
 
-    pub fn count(&self) -> u32 {
+    pub(super) fn count(&self) -> u32 {
         self.0.iter().map(|word| word.count_ones()).sum()
     }
 
@@ -176,36 +176,36 @@ impl Taken {
 
 impl Draft {
     /// A configuration in which no open call is done.
-    pub fn new(node: Node, layout: &Layout) -> Draft {
+    pub(super) fn new(node: Node, layout: &Layout) -> Draft {
         Draft { node, bits: vec![0; 2 * layout.words] }
     }
 
-    pub fn is_done(&self, slot: u32) -> bool {
+    pub(super) fn is_done(&self, slot: u32) -> bool {
         self.bits[slot as usize / 64] >> (slot % 64) & 1 == 1
     }
 
-    pub fn is_used(&self, slot: u32) -> bool {
+    pub(super) fn is_used(&self, slot: u32) -> bool {
         self.bits[self.used(slot)] >> (slot % 64) & 1 == 1
     }
 
-    pub fn set_done(&mut self, slot: u32) {
+    pub(super) fn set_done(&mut self, slot: u32) {
         self.bits[slot as usize / 64] |= 1 << (slot % 64);
     }
 
-    pub fn set_used(&mut self, slot: u32) {
+    pub(crate) fn set_used(&mut self, slot: u32) {
         self.set_done(slot);
         let word = self.used(slot);
         self.bits[word] |= 1 << (slot % 64);
     }
 
     /// Frees the slot of a call that has completed.
-    pub fn close(&mut self, slot: u32) {
+    pub(super) fn close(&mut self, slot: u32) {
         for word in [slot as usize / 64, self.used(slot)] {
             self.bits[word] &= !(1 << (slot % 64));
         }
     }
 
-    pub fn copy_from(&mut self, other: &Draft) {
+    pub(crate) fn copy_from(&mut self, other: &Draft) {
         self.node.clone_from(&other.node);
         self.bits.copy_from_slice(&other.bits);
     }
@@ -216,21 +216,21 @@ impl Draft {
 }
 
 impl Levels {
-    pub fn new() -> Levels {
+    pub(super) fn new() -> Levels {
         Levels { first: 0, all: VecDeque::new(), hasher: DefaultHashBuilder::default(), bytes: 0 }
     }
 
     /// The number of the next level to add.
-    pub fn end(&self) -> usize {
+    pub(super) fn end(&self) -> usize {
         self.first + self.all.len()
     }
 
-    pub fn get(&self, level: usize) -> &Level {
+    pub(super) fn get(&self, level: usize) -> &Level {
         &self.all[level - self.first]
     }
 
     /// Adds the level before the next completion.
-    pub fn extend(&mut self, calls: &[Operation<ActionId>], layout: &Layout) {
+    pub(super) fn extend(&mut self, calls: &[Operation<ActionId>], layout: &Layout) {
         let now = calls[layout.completed[self.end()] as usize].complete;
         let last = self.all.back();
         let mut open = Vec::with_capacity(last.map_or(0, |last| last.open.len() + 1));
@@ -255,7 +255,7 @@ impl Levels {
 
     /// Adds `draft` to a level, and returns its row. `None` if a configuration *dominates* it: one
     /// that differs only in that it has more calls left to use. Marks those that `draft` dominates.
-    pub fn insert(&mut self, level: usize, draft: &Draft) -> Option<u32> {
+    pub(super) fn insert(&mut self, level: usize, draft: &Draft) -> Option<u32> {
         let Level { rows, bits, table, .. } = &mut self.all[level - self.first];
         let width = draft.bits.len();
         let (done, used) = draft.bits.split_at(width / 2);
@@ -290,7 +290,7 @@ impl Levels {
     }
 
     /// Copies a configuration to `draft`. Returns false if it is dominated.
-    pub fn load(&self, level: usize, index: u32, draft: &mut Draft) -> bool {
+    pub(super) fn load(&self, level: usize, index: u32, draft: &mut Draft) -> bool {
         let level = self.get(level);
         let row = &level.rows[index as usize];
         let width = draft.bits.len();
@@ -300,7 +300,7 @@ impl Levels {
     }
 
     /// Frees the levels before `level`. The last one stays, because the next is made from it.
-    pub fn forget_before(&mut self, level: usize) {
+    pub(crate) fn forget_before(&mut self, level: usize) {
         while self.first < level && self.all.len() > 1 {
             self.all.pop_front();
             self.first += 1;
@@ -309,7 +309,7 @@ impl Levels {
         self.bytes = self.all.iter().map(Level::memory_bytes).sum();
     }
 
-    pub fn nodes(&mut self) -> impl Iterator<Item = &mut Node> {
+    pub(super) fn nodes(&mut self) -> impl Iterator<Item = &mut Node> {
         self.all.iter_mut().flat_map(|level| &mut level.rows).map(|row| &mut row.node)
     }
 }

@@ -21,10 +21,11 @@ mod words;
 use std::hash::Hash;
 
 pub use budget::{Budget, Stop};
+pub(crate) use diagnosis::Diagnosis;
+pub use diagnosis::Violation;
 pub(crate) use diagnosis::diagnose;
-pub use diagnosis::{Diagnosis, Violation};
 pub use guess::Reader;
-pub use replay::Placed;
+pub(crate) use replay::Placed;
 use search::Found;
 pub(crate) use words::debugged;
 pub use words::{Describe, Explanation, Step, explain};

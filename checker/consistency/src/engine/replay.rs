@@ -26,11 +26,11 @@ impl Placed {
 }
 
 impl Choice {
-    pub fn by_hash(hash: u64) -> Choice {
+    pub(crate) fn by_hash(hash: u64) -> Choice {
         Choice((hash as u32) << 1)
     }
 
-    pub fn by_index(index: u32) -> Choice {
+    pub(super) fn by_index(index: u32) -> Choice {
         Choice(index << 1 | 1)
     }
 }

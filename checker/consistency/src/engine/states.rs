@@ -39,7 +39,7 @@ const STEP_BYTES: u64 = 64;
 const TABLE_BYTES: u64 = 20;
 
 impl<S: PartialEq + std::hash::Hash> States<S> {
-    pub fn new() -> States<S> {
+    pub(super) fn new() -> States<S> {
         States {
             entries: Vec::new(),
             free: Vec::new(),
@@ -55,7 +55,7 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
     }
 
     /// Returns the number of `state`. Adds the state if it is new.
-    pub fn intern(&mut self, state: S, budget: &Budget) -> StateId {
+    pub(super) fn intern(&mut self, state: S, budget: &Budget) -> StateId {
         let (hash, bytes) = budget.measure(&state);
         let entries = &mut self.entries;
         let is_equal = |&id: &StateId| {
@@ -77,7 +77,7 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
     }
 
     /// Identifies the successor at `place` among those of its step, which are at `places`.
-    pub fn choice(&self, places: Range<u32>, place: u32) -> Choice {
+    pub(super) fn choice(&self, places: Range<u32>, place: u32) -> Choice {
         let id = self.successor(place);
         let by_hash = |id: StateId| Choice::by_hash(entry(&self.entries, id).hash);
         let mut others =
@@ -90,7 +90,7 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
 
     /// The places of the successors of a step, for [`States::successor`].
     #[inline]
-    pub fn step<M: Machine<State = S>>(
+    pub(super) fn step<M: Machine<State = S>>(
         &mut self,
         machine: &mut M,
         state: StateId,
@@ -107,16 +107,16 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
         Ok(start..self.successors.len() as u32)
     }
 
-    pub fn is_known_to_fail(&self, state: StateId, action: ActionId) -> bool {
+    pub(crate) fn is_known_to_fail(&self, state: StateId, action: ActionId) -> bool {
         self.steps.get(&(state, action)).is_some_and(|(start, end)| start == end)
     }
 
-    pub fn successor(&self, place: u32) -> StateId {
+    pub(super) fn successor(&self, place: u32) -> StateId {
         self.successors[place as usize]
     }
 
     /// Asks in one request for those of `actions` whose step from `state` is not known.
-    pub fn fetch<M: Machine<State = S>>(
+    pub(super) fn fetch<M: Machine<State = S>>(
         &mut self,
         machine: &mut M,
         state: StateId,
@@ -162,7 +162,7 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
     }
 
     /// An upper bound of the memory in use.
-    pub fn memory_bytes(&self) -> u64 {
+    pub(super) fn memory_bytes(&self) -> u64 {
         let entries = self.entries.len() * size_of::<Option<Entry<S>>>();
         let lists = 2 * (entries + size_of::<StateId>() * self.successors.len()) as u64;
         let tables = STEP_BYTES * self.steps.len() as u64 + TABLE_BYTES * self.table.len() as u64;
@@ -170,7 +170,7 @@ impl<S: PartialEq + std::hash::Hash> States<S> {
     }
 
     /// Frees all states except `kept`, and forgets all steps.
-    pub fn collect(&mut self, kept: impl Iterator<Item = StateId>) {
+    pub(super) fn collect(&mut self, kept: impl Iterator<Item = StateId>) {
         let mut is_kept = vec![false; self.entries.len()];
         for id in kept {
             is_kept[id as usize] = true;

@@ -261,7 +261,7 @@ impl<M: Machine, D: Describe<M>> Writer<'_, M, D> {
 }
 
 /// The text of a value, of which only the start is formatted if it is huge.
-pub fn debugged(value: &impl fmt::Debug) -> String {
+pub(crate) fn debugged(value: &impl fmt::Debug) -> String {
     struct Bounded(String);
 
     impl Write for Bounded {

@@ -85,7 +85,7 @@ pub(super) fn of_jepsen<'a>(arena: &'a Arena, recorded: &Event<'a>) -> Event<'a>
 
 impl Builder {
     /// Adds an event. A process may continue after an indeterminate operation.
-    pub fn take(
+    pub(super) fn take(
         &mut self,
         at: At<'_>,
         event: &Event<'_>,
@@ -133,14 +133,14 @@ impl Builder {
     }
 
     /// Lets each status that may be an outcome count as a value.
-    pub fn take_statuses_as_values(&mut self) {
+    pub(super) fn take_statuses_as_values(&mut self) {
         for call in &mut self.calls {
             call.action.doubt.take_if(|doubt| matches!(doubt, Doubt::Status(_)));
         }
     }
 
     /// Moves the calls to `history`, ordered by invocation.
-    pub fn finish(mut self, history: &mut History) {
+    pub(super) fn finish(mut self, history: &mut History) {
         for (process, invoked) in self.processes.take_open() {
             history.counts.indeterminate += 1;
             self.calls.push(invoked.without_result(process));

@@ -20,7 +20,7 @@ pub(crate) enum Who<'a> {
 
 impl Clients {
     /// The number of the client with this name. A name of digits is its own number.
-    pub fn number(&mut self, name: &str) -> u64 {
+    pub(super) fn number(&mut self, name: &str) -> u64 {
         let number = name.parse().ok().filter(|number: &u64| number.to_string() == name);
         number.unwrap_or_else(|| {
             let names = Arc::make_mut(self.0.get_or_insert_default());
@@ -28,11 +28,11 @@ impl Clients {
         })
     }
 
-    pub fn has_names(&self) -> bool {
+    pub(super) fn has_names(&self) -> bool {
         self.0.is_some()
     }
 
-    pub fn who(&self, number: u64) -> Who<'_> {
+    pub(super) fn who(&self, number: u64) -> Who<'_> {
         match (&self.0, number.checked_sub(NAMED)) {
             (Some(names), Some(at)) if (1..=names.len() as u64).contains(&at) => {
                 Who::Name(names.shown(Value(at as u32)))

@@ -79,7 +79,7 @@ pub(super) type Fields<'a> = &'a [[Datum<'a>; 2]];
 impl<'a> Event<'a> {
     /// Creates an event from the fields of a map. Leaves it [`Process::Unconverted`] unless it has
     /// the names and forms of Jepsen. Fails with a description of the first error.
-    pub fn of(fields: Fields<'a>) -> Result<Event<'a>, String> {
+    pub(super) fn of(fields: Fields<'a>) -> Result<Event<'a>, String> {
         const NAMES: [&str; 8] = ["process", "type", "f", "key", "value", "error", "time", "index"];
         let mut known: [Option<Datum<'a>>; 8] = Default::default();
         let mut node = Datum::Nil;
@@ -133,7 +133,7 @@ impl<'a> Event<'a> {
 
     /// Whether this event belongs to a transaction, which is a list of steps.
     #[inline(always)]
-    pub fn is_transaction(&self) -> bool {
+    pub(super) fn is_transaction(&self) -> bool {
         self.function == TRANSACTION || self.value.is_steps()
     }
 }
@@ -141,7 +141,7 @@ impl<'a> Event<'a> {
 impl Process {
     /// Returns the client or the nemesis that `datum` names. Fails for anything else, because its
     /// operations would be lost.
-    pub fn of(datum: Datum<'_>) -> Result<Process, String> {
+    pub(super) fn of(datum: Datum<'_>) -> Result<Process, String> {
         match datum {
             Datum::Int(number) if number >= 0 => Ok(Process::Client(number as u64)),
             // pandas writes integers in this way if their column has a gap.
@@ -157,7 +157,7 @@ impl Process {
 }
 
 impl Kind {
-    pub fn of(datum: Datum<'_>) -> Result<Kind, String> {
+    pub(super) fn of(datum: Datum<'_>) -> Result<Kind, String> {
         Ok(match datum.name() {
             Some("invoke") => Kind::Invoke,
             Some("ok") => Kind::Ok,
@@ -184,7 +184,7 @@ pub(super) fn function_of(datum: Datum<'_>, process: Process) -> Result<&str, St
 impl<'a> Datum<'a> {
     /// The text of a keyword, a symbol or a string, without the colon, because JSON has no
     /// keywords. `None` for other data.
-    pub fn name(self) -> Option<&'a str> {
+    pub(super) fn name(self) -> Option<&'a str> {
         match self {
             Datum::Symbol(name) | Datum::String(name) => {
                 Some(name.strip_prefix(':').unwrap_or(name))
@@ -195,13 +195,13 @@ impl<'a> Datum<'a> {
 
     /// This key of a map as JSON spells it, which has only strings as keys. So the keys `0` and `"0"`
     /// are the same, and so are `:a` and `"a"`.
-    pub fn map_key(self) -> Cow<'a, str> {
+    pub(super) fn map_key(self) -> Cow<'a, str> {
         self.name().map_or_else(|| self.to_string().into(), Cow::Borrowed)
     }
 
     /// The function of a step, in its short form: Knossos writes `read` and `write`.
     #[inline(always)]
-    pub fn step(self) -> Option<&'a str> {
+    pub(super) fn step(self) -> Option<&'a str> {
         self.name().map(|name| match name {
             "read" => "r",
             "write" => "w",
@@ -211,7 +211,7 @@ impl<'a> Datum<'a> {
 
     /// Whether this is a list of steps `[function key value]`. Looks only at the first step.
     #[inline(always)]
-    pub fn is_steps(&self) -> bool {
+    pub(super) fn is_steps(&self) -> bool {
         let Datum::List(steps) = self else { return false };
         let Some(Datum::List(parts)) = steps.first() else { return false };
         let name = parts.first().and_then(|name| name.step());
@@ -219,7 +219,7 @@ impl<'a> Datum<'a> {
     }
 
     /// The two parts of a list of two. Fails with `self` if it is anything else.
-    pub fn pair(self) -> Result<[Datum<'a>; 2], Datum<'a>> {
+    pub(super) fn pair(self) -> Result<[Datum<'a>; 2], Datum<'a>> {
         match self {
             Datum::List(&[first, second]) => Ok([first, second]),
             other => Err(other),
@@ -228,7 +228,7 @@ impl<'a> Datum<'a> {
 
     /// Creates the value of a map. The order of `fields` does not matter. Fails if a field appears
     /// twice.
-    pub fn map(arena: &'a Arena, fields: Fields<'_>) -> Result<Datum<'a>, String> {
+    pub(super) fn map(arena: &'a Arena, fields: Fields<'_>) -> Result<Datum<'a>, String> {
         let fields = fields.iter().map(|[name, datum]| (name.to_string(), datum.to_string()));
         let mut fields: Vec<(String, String)> = fields.collect();
         fields.sort_unstable();
@@ -242,7 +242,7 @@ impl<'a> Datum<'a> {
 
     /// Writes the spelling of each part of a list to `text`, one per line. No spelling contains a
     /// line break. Panics if this is not a list.
-    pub fn spell_parts(&self, text: &mut Vec<u8>) {
+    pub(super) fn spell_parts(&self, text: &mut Vec<u8>) {
         text.clear();
         match self {
             Datum::Numbers("") => {}
@@ -262,7 +262,7 @@ impl<'a> Datum<'a> {
 
     /// Writes the bytes that `Values` stores for an element of a list. These are always its
     /// spelling, even for a string, because [`Self::spell_parts`] provides nothing else.
-    pub fn spell(&self, bytes: &mut Vec<u8>) {
+    pub(super) fn spell(&self, bytes: &mut Vec<u8>) {
         bytes.clear();
         bytes.push(NO_STRING);
         match self {
@@ -275,7 +275,7 @@ impl<'a> Datum<'a> {
 
     /// The bytes that `Values` stores for this value. `None` if it is nil.
     /// `scratch`: a buffer for values that are not strings.
-    pub fn bytes<'b>(&'b self, scratch: &'b mut Vec<u8>) -> Option<&'b [u8]> {
+    pub(super) fn bytes<'b>(&'b self, scratch: &'b mut Vec<u8>) -> Option<&'b [u8]> {
         match self {
             Datum::Nil => None,
             Datum::String(text) => Some(text.as_bytes()),

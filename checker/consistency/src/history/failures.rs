@@ -32,7 +32,7 @@ impl Failures {
         }
     }
 
-    pub fn error(&self, rank: Rank) -> Option<&str> {
+    pub(crate) fn error(&self, rank: Rank) -> Option<&str> {
         let (error, _) =
             self.errors.iter().find(|(_, ranks)| ranks.binary_search(&rank).is_ok())?;
         Some(error)

@@ -31,7 +31,7 @@ pub(super) struct Intake<'o> {
 const RUN_COMMAND: &str = "run-command";
 
 impl Intake<'_> {
-    pub fn new(pairing: &Pairing, skew: Option<Skew>) -> Intake<'_> {
+    pub(super) fn new(pairing: &Pairing, skew: Option<Skew>) -> Intake<'_> {
         let mut order = Order::default();
         order.skew = skew;
         let (maps, arena) = (Maps::default(), Arena::new());
@@ -46,17 +46,17 @@ impl Intake<'_> {
     }
 
     /// Keeps all operations as they are recorded, for a model of the user.
-    pub fn keep_calls(&mut self) {
+    pub(super) fn keep_calls(&mut self) {
         self.pairs.calls = Some(calls::Builder::default());
     }
 
-    pub fn keeps_calls(&self) -> bool {
+    pub(super) fn keeps_calls(&self) -> bool {
         self.pairs.calls.is_some()
     }
 
     /// Adds the next event, recorded in `line`.
     #[inline]
-    pub fn take(&mut self, line: u64, event: &Event<'_>) -> Result<(), ReadError> {
+    pub(super) fn take(&mut self, line: u64, event: &Event<'_>) -> Result<(), ReadError> {
         match (event.process, event.value) {
             (Process::Unconverted, Datum::List(parts)) => {
                 self.take_map(line, parts.as_chunks().0, false)
@@ -79,7 +79,7 @@ impl Intake<'_> {
 
     /// Adds an event or a record in any spelling. `is_indeterminate`: whether the format has shown that a
     /// record for a model of the user has an unknown outcome.
-    pub fn take_map(
+    pub(super) fn take_map(
         &mut self,
         line: u64,
         fields: Fields<'_>,
@@ -106,7 +106,7 @@ impl Intake<'_> {
     }
 
     /// Adds the invocation and the completion of an operation.
-    pub fn take_record(
+    pub(super) fn take_record(
         &mut self,
         line: u64,
         own: Own,
@@ -118,7 +118,7 @@ impl Intake<'_> {
     }
 
     /// Returns the history. `taken`: the result of adding all events.
-    pub fn finish(self, taken: Result<(), ReadError>) -> Result<History, ReadError> {
+    pub(super) fn finish(self, taken: Result<(), ReadError>) -> Result<History, ReadError> {
         let Intake { mut pairs, order, maps, ignored_by_format, .. } = self;
         taken?;
         if let Some(calls) = &mut pairs.calls

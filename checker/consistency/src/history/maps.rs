@@ -88,7 +88,7 @@ const NAMES_MAX: usize = 1_000;
 impl Maps {
     /// Converts the map in `line`. `are_records`: whether the maps before it are records; `None` if
     /// there are none.
-    pub fn convert<'a>(
+    pub(super) fn convert<'a>(
         &mut self,
         arena: &'a Arena,
         line: u64,
@@ -123,13 +123,13 @@ impl Maps {
     }
 
     /// Whether `""` stands for a missing key in the whole file.
-    pub fn is_empty_missing(&self) -> bool {
+    pub(super) fn is_empty_missing(&self) -> bool {
         self.has_stand_ins && !self.has_initial && !self.stand_ins.is_written("")
     }
 
     /// Fails if results or returns seem to be in unknown fields. `has_results`: whether any read
     /// returned something other than nil.
-    pub fn finish(&self, has_results: impl FnOnce() -> bool) -> Result<(), ReadError> {
+    pub(super) fn finish(&self, has_results: impl FnOnce() -> bool) -> Result<(), ReadError> {
         if self.records > 0 && !self.has_returns {
             let why = "no operation has a field `return` or `end` with the time of its completion";
             return Err(ReadError::malformed(1, why));

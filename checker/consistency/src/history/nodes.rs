@@ -20,7 +20,7 @@ const NUMBERED_MAX: i64 = 1_000;
 
 impl Nodes {
     /// Sets the node of the latest event. Ignores anything but a number or a name.
-    pub fn set(&mut self, rank: Rank, node: Datum<'_>) {
+    pub(super) fn set(&mut self, rank: Rank, node: Datum<'_>) {
         let name = match node {
             Datum::Int(number @ 0..=NUMBERED_MAX) => {
                 for next in self.numbered.len()..=number as usize {
@@ -39,7 +39,7 @@ impl Nodes {
     }
 
     /// Gives the events new ranks. `order`: the old ranks in the new order.
-    pub fn reorder(&mut self, order: &[u32]) {
+    pub(super) fn reorder(&mut self, order: &[u32]) {
         if !self.by_rank.is_empty() {
             let node = |&old: &u32| self.by_rank.get(old as usize).copied().unwrap_or_default();
             self.by_rank = order.iter().map(node).collect();
@@ -47,7 +47,7 @@ impl Nodes {
     }
 
     /// The name of the node of an event, safe for a terminal.
-    pub fn name(&self, rank: Rank) -> Option<String> {
+    pub(super) fn name(&self, rank: Rank) -> Option<String> {
         let name = self.by_rank.get(rank.0 as usize).filter(|name| **name != Value::MISSING)?;
         Some(self.names.shown(*name).to_string())
     }

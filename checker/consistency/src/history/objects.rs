@@ -115,12 +115,12 @@ pub(super) struct Builder {
 
 impl Builder {
     /// Whether the operations so far are certainly not those of a register.
-    pub fn are_certain(&self) -> bool {
+    pub(super) fn are_certain(&self) -> bool {
         self.are_certain
     }
 
     /// Adds `event`, the next one of `process`. Fails with the reason if the event is invalid.
-    pub fn take(
+    pub(super) fn take(
         &mut self,
         at: At<'_>,
         event: &Event<'_>,
@@ -182,7 +182,7 @@ impl Builder {
 
     /// Returns the history of each object, and sets the numbers of operations in `counts`.
     /// Operations without a completion are indeterminate.
-    pub fn finish(mut self, counts: &mut Counts) -> Vec<ObjectHistory> {
+    pub(super) fn finish(mut self, counts: &mut Counts) -> Vec<ObjectHistory> {
         for (_, (place, open)) in self.open.take_open() {
             self.keep_indeterminate(place, open);
         }

@@ -53,7 +53,7 @@ const AHEAD_MAX: usize = 64;
 impl Order {
     /// Adds the next event of a client.
     #[inline]
-    pub fn push(&mut self, client: u64, kind: Kind, has_index: bool) {
+    pub(super) fn push(&mut self, client: u64, kind: Kind, has_index: bool) {
         self.has_index |= has_index;
         if !self.has_index || self.skew.is_some() {
             self.clients.push(client);
@@ -62,7 +62,7 @@ impl Order {
     }
 
     /// Keeps the fraction and the unit of `time`. `at`: the number of events or faults before it.
-    pub fn refine(&mut self, time: Time, is_fault: bool, at: usize) -> Result<(), String> {
+    pub(super) fn refine(&mut self, time: Time, is_fault: bool, at: usize) -> Result<(), String> {
         if !is_fault && *self.unit_ns.get_or_insert(time.unit_ns) != time.unit_ns {
             return Err(String::from("this time has another unit than those before it; use one"));
         }
@@ -76,7 +76,7 @@ impl Order {
 
     /// Gives the events of `history` their final ranks and times. Fails if the times contradict the
     /// order of a client, or contradict the lines and do not suffice to replace them.
-    pub fn finish(self, history: &mut History) -> Result<(), ReadError> {
+    pub(super) fn finish(self, history: &mut History) -> Result<(), ReadError> {
         let unit_ns = self.unit_ns(&history.events);
         let events = &history.events;
         let must_sort = self.own != Own::Lines || self.skew.is_some();

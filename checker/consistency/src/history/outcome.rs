@@ -36,7 +36,7 @@ pub(super) enum Answer {
 
 impl Answer {
     /// The answer that a word spells, alone or in a list.
-    pub fn of(datum: Datum<'_>) -> Option<Answer> {
+    pub(super) fn of(datum: Datum<'_>) -> Option<Answer> {
         let word = match datum {
             Datum::List([word]) => *word,
             // The current value follows a mismatch, and a message follows an error of Maelstrom.
@@ -62,7 +62,7 @@ impl Answer {
     }
 
     /// Whether a built-in model checks this answer to `function`.
-    pub fn is_result_of(self, function: &str) -> bool {
+    pub(super) fn is_result_of(self, function: &str) -> bool {
         match self {
             Answer::Mismatch => function == "cas",
             Answer::Missing => matches!(function, "cas" | "read" | "get" | "delete"),
@@ -146,16 +146,16 @@ pub(super) struct StandIns {
 
 impl StandIns {
     /// Whether `word`, read in `line`, is no value as far as the file has shown.
-    pub fn admit(&mut self, line: u64, word: &str) -> bool {
+    pub(super) fn admit(&mut self, line: u64, word: &str) -> bool {
         self.uses.entry(word.to_string()).or_insert(Some(line)).is_some()
     }
 
-    pub fn is_written(&self, word: &str) -> bool {
+    pub(super) fn is_written(&self, word: &str) -> bool {
         self.uses.get(word) == Some(&None)
     }
 
     /// Notes the argument of a write. Fails if a read has used it as a stand-in.
-    pub fn note_written(&mut self, value: Datum<'_>) -> Result<(), String> {
+    pub(super) fn note_written(&mut self, value: Datum<'_>) -> Result<(), String> {
         let word = match value {
             Datum::List([.., last]) => return self.note_written(*last),
             Datum::String("") => "",
@@ -185,7 +185,7 @@ pub(super) struct Rivals {
 
 impl Rivals {
     /// Fails if some results were taken from one field, and some from the other.
-    pub fn finish(&self) -> Result<(), ReadError> {
+    pub(super) fn finish(&self) -> Result<(), ReadError> {
         let (Some(zero), Some(other)) = (self.zero, self.other) else { return Ok(()) };
         let why = format!(
             "this read and that of line {other} have a value and a different output; keep only \

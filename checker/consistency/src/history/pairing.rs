@@ -93,7 +93,7 @@ const NIL_WRITE: (Function, Option<Action>) =
     (Function::Write, Some(Action::Write(Value::MISSING)));
 
 impl Pairs<'_> {
-    pub fn new(options: &Pairing) -> Pairs<'_> {
+    pub(super) fn new(options: &Pairing) -> Pairs<'_> {
         Pairs {
             options,
             keys_are: None,
@@ -118,7 +118,7 @@ impl Pairs<'_> {
     }
 
     /// Adds the next event, recorded in `line`. Fails if it contradicts the events before it.
-    pub fn take(
+    pub(super) fn take(
         &mut self,
         line: u64,
         event: &Event<'_>,
@@ -207,7 +207,7 @@ impl Pairs<'_> {
     }
 
     /// Returns the history. Operations without a completion are indeterminate.
-    pub fn into_history(mut self) -> Result<History, ReadError> {
+    pub(super) fn into_history(mut self) -> Result<History, ReadError> {
         if let Some(calls) = self.calls.take() {
             calls.finish(&mut self.history);
             return Ok(self.history);

@@ -33,13 +33,13 @@ impl<T> Default for Processes<T> {
 
 impl<T> Processes<T> {
     /// Whether no process has invoked anything.
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Opens an operation. Fails if the process has an open one, or has retired.
     #[inline(always)]
-    pub fn invoke(&mut self, at: At<'_>, invoked: T, events: &Events) -> Result<(), String> {
+    pub(super) fn invoke(&mut self, at: At<'_>, invoked: T, events: &Events) -> Result<(), String> {
         let state = self.0.entry(at.process).or_insert(State::Idle);
         let why = match *state {
             State::Idle => {
@@ -63,7 +63,7 @@ impl<T> Processes<T> {
     /// Closes the open operation. Fails if there is none, or if `is_same_function` denies that the
     /// completion belongs to it.
     #[inline(always)]
-    pub fn complete(
+    pub(super) fn complete(
         &mut self,
         at: At<'_>,
         (function, events): (&str, &Events),
@@ -83,12 +83,12 @@ impl<T> Processes<T> {
     }
 
     /// Refuses further invocations of a process.
-    pub fn retire(&mut self, at: At<'_>) {
+    pub(super) fn retire(&mut self, at: At<'_>) {
         self.0.insert(at.process, State::Retired(at.rank));
     }
 
     /// Removes the operations that have no completion, with their processes.
-    pub fn take_open(&mut self) -> impl Iterator<Item = (u64, T)> + use<T> {
+    pub(super) fn take_open(&mut self) -> impl Iterator<Item = (u64, T)> + use<T> {
         std::mem::take(&mut self.0).into_iter().filter_map(|(process, state)| match state {
             State::Busy(_, invoked) => Some((process, invoked)),
             _ => None,

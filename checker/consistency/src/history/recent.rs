@@ -14,13 +14,13 @@ pub(super) struct Recent(Vec<Entry>);
 type Entry = (u64, u64, u32, u32);
 
 impl Recent {
-    pub fn new() -> Recent {
+    pub(super) fn new() -> Recent {
         Recent(vec![(0, 0, 0, 0); 1 << PLACE_BITS])
     }
 
     /// Returns the number of `datum`. `number`: finds it, unless it is remembered.
     #[inline(always)]
-    pub fn number(&mut self, datum: &Datum<'_>, number: impl FnOnce() -> Value) -> Value {
+    pub(super) fn number(&mut self, datum: &Datum<'_>, number: impl FnOnce() -> Value) -> Value {
         let Some((first, last, form)) = contents(datum) else { return number() };
         let hash = (first ^ last.rotate_left(29) ^ u64::from(form) << 20)
             .wrapping_mul(0x9e37_79b9_7f4a_7c15);

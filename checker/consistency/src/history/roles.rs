@@ -85,7 +85,7 @@ const NAMES: [(Role, &str); Role::COUNT] = [
 ];
 
 impl Role {
-    pub const COUNT: usize = Role::Remark as usize + 1;
+    pub(super) const COUNT: usize = Role::Remark as usize + 1;
 }
 
 /// Returns the meaning of a field. `None` if it is unknown.

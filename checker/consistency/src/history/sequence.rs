@@ -27,7 +27,7 @@ pub(super) enum Place {
 impl<'a> Sequence<'a> {
     /// Moves to the start of the next object. Returns false at the end of the text.
     #[inline]
-    pub fn advance(&mut self) -> Result<bool, ReadError> {
+    pub(super) fn advance(&mut self) -> Result<bool, ReadError> {
         loop {
             let mut length = 1;
             match (self.rest.as_bytes(), self.place) {
@@ -52,7 +52,7 @@ impl<'a> Sequence<'a> {
     }
 
     /// Reads the value at the position. `None` if the text ends within it.
-    pub fn parse<T: Deserialize<'a>>(&mut self) -> Result<Option<T>, ReadError> {
+    pub(super) fn parse<T: Deserialize<'a>>(&mut self) -> Result<Option<T>, ReadError> {
         let mut values = serde_json::Deserializer::from_str(self.rest).into_iter();
         match values.next() {
             Some(Ok(value)) => {
@@ -68,7 +68,7 @@ impl<'a> Sequence<'a> {
 
     /// Moves past a value of `length` bytes, whose line breaks are counted.
     #[inline]
-    pub fn pass(&mut self, length: usize) {
+    pub(super) fn pass(&mut self, length: usize) {
         self.rest = &self.rest[length..];
         if self.place != Place::Outside {
             self.place = Place::AfterElement;
@@ -76,7 +76,7 @@ impl<'a> Sequence<'a> {
     }
 
     /// Fails unless the sequence is complete at this position.
-    pub fn finish(&self) -> Result<(), ReadError> {
+    pub(super) fn finish(&self) -> Result<(), ReadError> {
         let why = match self.place {
             Place::Outside if self.rest.is_empty() => return Ok(()),
             Place::Outside => "this event has no end; complete it, or remove it",

@@ -29,7 +29,7 @@ pub(super) fn json(datum: Datum<'_>) -> String {
 
 impl Speller {
     /// Replaces the text by an object with those `fields` whose JSON `is_wanted`. Returns their places.
-    pub fn object(
+    pub(super) fn object(
         &mut self,
         fields: Fields<'_>,
         is_wanted: impl Fn(&str) -> bool,
@@ -38,12 +38,12 @@ impl Speller {
         self.write_object(fields, is_wanted)
     }
 
-    pub fn intern(&self, values: &mut Values) -> Value {
+    pub(super) fn intern(&self, values: &mut Values) -> Value {
         values.intern(self.text.as_bytes())
     }
 
     /// Sets become lists. Keywords, and other values that JSON lacks, become strings.
-    pub fn write(&mut self, datum: Datum<'_>) {
+    pub(super) fn write(&mut self, datum: Datum<'_>) {
         match datum {
             Datum::Nil => self.text.push_str("null"),
             Datum::Int(number) => self.text.push_str(number.format_into(&mut NumBuffer::new())),

@@ -32,7 +32,7 @@ pub struct Skew(Time);
 
 impl Time {
     /// Converts a number or a date. `unit_ns`: the unit of a number.
-    pub fn of(datum: Datum<'_>, unit_ns: Option<i64>) -> Option<Time> {
+    pub(super) fn of(datum: Datum<'_>, unit_ns: Option<i64>) -> Option<Time> {
         match datum {
             Datum::Int(whole) => Some(Time { whole, fraction: 0, unit_ns }),
             Datum::String(text) | Datum::Other(text) => {
@@ -44,7 +44,7 @@ impl Time {
     }
 
     /// Whether `datum` is what programs write in place of a time that never came.
-    pub fn is_never(datum: Datum<'_>) -> bool {
+    pub(super) fn is_never(datum: Datum<'_>) -> bool {
         match datum {
             Datum::Int(number) => number == i64::MAX,
             Datum::String(text) | Datum::Other(text) => {
@@ -56,7 +56,7 @@ impl Time {
     }
 
     /// The time in fractions.
-    pub fn exact(self) -> i128 {
+    pub(super) fn exact(self) -> i128 {
         i128::from(self.whole) * WHOLE + i128::from(self.fraction)
     }
 }

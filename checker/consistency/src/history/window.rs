@@ -46,18 +46,18 @@ const BUFFER_BYTES: usize = 256 << 10;
 const EVENT_BYTES_MAX: usize = 16 << 20;
 
 impl<R: Read> Window<R> {
-    pub fn new(input: R) -> Window<R> {
+    pub(super) fn new(input: R) -> Window<R> {
         Window { input, buffer: vec![0; BUFFER_BYTES], start: 0, end: 0, line: 1 }
     }
 
     /// The bytes that are read but not consumed.
-    pub fn unread(&self) -> &[u8] {
+    pub(super) fn unread(&self) -> &[u8] {
         &self.buffer[self.start..self.end]
     }
 
     /// Reads more bytes, which extend [`Self::unread`]. Returns false at the end of the file. Fails
     /// if an event is too long.
-    pub fn fill(&mut self) -> Result<bool, ReadError> {
+    pub(super) fn fill(&mut self) -> Result<bool, ReadError> {
         self.buffer.copy_within(self.start..self.end, 0);
         self.end -= self.start;
         self.start = 0;
@@ -81,12 +81,12 @@ impl<R: Read> Window<R> {
     }
 
     /// The line number of the first unread byte, from 1.
-    pub fn line(&self) -> u64 {
+    pub(super) fn line(&self) -> u64 {
         self.line
     }
 
     /// Consumes `count` bytes, which contain `lines` line breaks.
-    pub fn consume(&mut self, count: usize, lines: u64) {
+    pub(super) fn consume(&mut self, count: usize, lines: u64) {
         self.start += count;
         self.line += lines;
         assert!(self.start <= self.end, "only what was read can be consumed");
@@ -94,7 +94,7 @@ impl<R: Read> Window<R> {
 
     /// Consumes white space, and returns the byte after it, which is not consumed. `None` at the
     /// end of the file.
-    pub fn next_byte(&mut self) -> Result<Option<u8>, ReadError> {
+    pub(super) fn next_byte(&mut self) -> Result<Option<u8>, ReadError> {
         loop {
             let unread = self.unread();
             let space = unread.len() - unread.trim_ascii_start().len();
@@ -110,7 +110,7 @@ impl<R: Read> Window<R> {
     }
 
     /// Consumes and returns the rest of the file. Lines are no longer counted.
-    pub fn rest(&mut self) -> Result<Vec<u8>, ReadError> {
+    pub(super) fn rest(&mut self) -> Result<Vec<u8>, ReadError> {
         let mut rest = self.unread().to_vec();
         self.consume(rest.len(), 0);
         self.input.read_to_end(&mut rest).map_err(ReadError::Io)?;
@@ -120,7 +120,7 @@ impl<R: Read> Window<R> {
     /// Consumes and returns many whole events, or the rest of the file. `None` at the end of the
     /// file. `memory`: of an earlier block, to be used again. `whole`: finds the length of the
     /// whole events at the start of a text.
-    pub fn next_block(
+    pub(super) fn next_block(
         &mut self,
         mut memory: Vec<u8>,
         whole: fn(&[u8]) -> Option<usize>,
@@ -173,11 +173,11 @@ pub(super) fn valid_text(bytes: &[u8], line: u64) -> Result<&str, ReadError> {
 }
 
 impl Block {
-    pub fn bytes(&self) -> &[u8] {
+    pub(super) fn bytes(&self) -> &[u8] {
         &self.memory[self.range.clone()]
     }
 
-    pub fn lines(&self) -> impl Iterator<Item = Line<'_>> {
+    pub(super) fn lines(&self) -> impl Iterator<Item = Line<'_>> {
         let bytes = self.bytes();
         // One test of the whole block is faster than one of each line.
         let (text, mut start) = (std::str::from_utf8(bytes).ok(), 0);
@@ -193,7 +193,7 @@ impl Block {
 impl<'a> Line<'a> {
     /// The line as text, without a carriage return at its end.
     #[inline]
-    pub fn text(&self) -> Result<&'a str, ReadError> {
+    pub(super) fn text(&self) -> Result<&'a str, ReadError> {
         let text =
             self.text.map_or_else(|| std::str::from_utf8(self.bytes), Ok).map_err(|error| {
                 let why = format!("invalid UTF-8 at byte {} of the line", error.valid_up_to() + 1);

@@ -139,7 +139,7 @@ impl<T: PartialEq> Eq for Total<T> {}
 
 impl<M: ObjectModel> Modelled<'_, M> {
     /// The calls, which must be sorted by invocation, as the engine takes them.
-    pub fn operations(&self) -> Vec<Operation<ActionId>> {
+    pub(crate) fn operations(&self) -> Vec<Operation<ActionId>> {
         let mut numbers = HashMap::new();
         ranked(self.0, |index, call| *numbers.entry(Total((&call.op, call.ret()))).or_insert(index))
     }

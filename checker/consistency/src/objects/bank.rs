@@ -200,7 +200,7 @@ impl Settlement {
 
 impl Bank {
     /// A bank of which at most the total is known.
-    pub fn with_total(total: Option<i128>) -> Bank {
+    pub(super) fn with_total(total: Option<i128>) -> Bank {
         Bank { total, balances: None }
     }
 }

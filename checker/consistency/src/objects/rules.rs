@@ -33,7 +33,7 @@ pub(super) enum Decision<S: SequentialSpec> {
 
 impl<S: SequentialSpec> Decision<S> {
     /// The decision of rules that give no order.
-    pub fn of(found: Vec<Contradiction<S>>) -> Decision<S> {
+    pub(super) fn of(found: Vec<Contradiction<S>>) -> Decision<S> {
         if found.is_empty() { Decision::Legal(None) } else { Decision::Impossible(found) }
     }
 }
@@ -53,12 +53,12 @@ pub(super) struct Contradiction<S: SequentialSpec> {
 }
 
 impl<S: SequentialSpec<Op: Clone, Ret: Clone>> Contradiction<S> {
-    pub fn new(cause: Cause, sentence: String, calls: Vec<CallOf<S>>) -> Contradiction<S> {
+    pub(super) fn new(cause: Cause, sentence: String, calls: Vec<CallOf<S>>) -> Contradiction<S> {
         Contradiction { cause, sentence, calls, missed_write: None, failed_element: None }
     }
 
     /// Creates a contradiction between `calls` that no rule names.
-    pub fn without_order(mut calls: Vec<CallOf<S>>) -> Contradiction<S> {
+    pub(super) fn without_order(mut calls: Vec<CallOf<S>>) -> Contradiction<S> {
         // Without the result of the call that completed last, there is an order.
         calls.sort_by_key(|call| call.completed.as_ref().map(|(at, _)| *at));
         let sentence = String::from("no order of these operations explains their results");
@@ -128,18 +128,18 @@ pub(super) struct Calls<'a, S: SequentialSpec> {
 
 impl<S: Object> Calls<'_, S> {
     /// Whether the deadline has passed.
-    pub fn is_late(&self) -> bool {
+    pub(super) fn is_late(&self) -> bool {
         self.deadline.is_some_and(|end| Instant::now() > end)
     }
 
     /// The client of the call at `at`, in a sentence.
-    pub fn who(&self, at: usize) -> impl std::fmt::Display {
+    pub(super) fn who(&self, at: usize) -> impl std::fmt::Display {
         self.values.who(self.all[at].process)
     }
 
     /// Creates a contradiction between the calls at the indexes `places`. The last call does not
     /// fit the others.
-    pub fn contradiction(
+    pub(super) fn contradiction(
         &self,
         cause: Cause,
         sentence: String,
@@ -149,7 +149,7 @@ impl<S: Object> Calls<'_, S> {
     }
 
     /// Returns the calls at the indexes `places`, each once. The last call stays the last one.
-    pub fn at(&self, mut places: Vec<usize>) -> Vec<CallOf<S>> {
+    pub(super) fn at(&self, mut places: Vec<usize>) -> Vec<CallOf<S>> {
         let last = places.pop();
         places.sort_unstable();
         places.dedup();
@@ -160,12 +160,12 @@ impl<S: Object> Calls<'_, S> {
 
     /// The time at which the call at the index `at` completed; the maximum if its outcome is
     /// unknown.
-    pub fn end(&self, at: usize) -> u64 {
+    pub(super) fn end(&self, at: usize) -> u64 {
         self.all[at].completed.as_ref().map_or(u64::MAX, |(end, _)| *end)
     }
 
     /// Names the call at the index `at` in a sentence, such as `process 3's read`.
-    pub fn name(&self, at: usize, function: &str) -> String {
+    pub(super) fn name(&self, at: usize, function: &str) -> String {
         format!("process {}'s {function}", self.who(at))
     }
 }

@@ -68,14 +68,14 @@ pub(super) struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    pub fn new(view: &'a View<'a>, components: &'a Components) -> Search<'a> {
+    pub(super) fn new(view: &'a View<'a>, components: &'a Components) -> Search<'a> {
         let reached = vec![(0, (0, 0, None)); view.len() as usize];
         Search { view, components, reached, paths: 0, visits: 0 }
     }
 
     /// Finds a short cycle that contains one of `points` and a dependency for which `is_special` is
     /// true. `None` if there is none.
-    pub fn shortest(
+    pub(super) fn shortest(
         &mut self,
         points: &[u32],
         is_special: impl Fn(Kind) -> bool,
@@ -103,7 +103,7 @@ impl<'a> Search<'a> {
 
     /// Returns a shortest path from `from` to `to`. `None` if there is none with at most
     /// `length_max` dependencies.
-    pub fn path(&mut self, from: u32, to: u32, length_max: usize) -> Option<Vec<Hop>> {
+    pub(super) fn path(&mut self, from: u32, to: u32, length_max: usize) -> Option<Vec<Hop>> {
         let group = |point: u32| self.components.of[point as usize];
         // Components are numbered in the order in which they must come.
         if group(from) > group(to) {

@@ -45,7 +45,7 @@ pub(super) struct Version {
 
 impl Found {
     /// Creates a collection without dependencies and observations.
-    pub fn new(transactions: &Transactions, is_effective: Vec<bool>) -> Found {
+    pub(super) fn new(transactions: &Transactions, is_effective: Vec<bool>) -> Found {
         Found {
             is_effective,
             observations: Vec::new(),
@@ -58,7 +58,7 @@ impl Found {
 
     /// Adds the dependency that `before` came before `after`. Ignores it if both are the same
     /// transaction.
-    pub fn add(&mut self, before: u32, after: u32, kind: Kind) {
+    pub(super) fn add(&mut self, before: u32, after: u32, kind: Kind) {
         if before != after {
             self.edges.push((before, after, kind));
         }
@@ -66,7 +66,7 @@ impl Found {
 
     /// Adds an observation of the kind `anomaly`. If enough of this kind are listed, only counts
     /// it, and does not call `observation`.
-    pub fn observe(&mut self, anomaly: Anomaly, observation: impl FnOnce() -> Observation) {
+    pub(super) fn observe(&mut self, anomaly: Anomaly, observation: impl FnOnce() -> Observation) {
         let known = self.observations.iter().filter(|known| known.anomaly == anomaly).count();
         if known < EXAMPLES_MAX {
             self.observations.push(observation());
@@ -77,7 +77,7 @@ impl Found {
 
     /// Adds the dependencies which follow because each of `readers` missed the writes of all
     /// `writers`. Both lists must be sorted.
-    pub fn add_missed(&mut self, readers: &[u32], writers: &[u32]) {
+    pub(super) fn add_missed(&mut self, readers: &[u32], writers: &[u32]) {
         // A transaction that is both a reader and a writer must be the first writer. Otherwise
         // updates were lost, which is an anomaly by itself.
         let updater = readers.iter().find(|reader| writers.binary_search(reader).is_ok());
@@ -97,7 +97,7 @@ impl Found {
 
     /// Returns the graph of all dependencies, and [`Found::is_effective`]. Adds the order of each
     /// process, and real time if it was recorded.
-    pub fn into_graph(mut self, transactions: &Transactions) -> (Graph, Vec<bool>) {
+    pub(super) fn into_graph(mut self, transactions: &Transactions) -> (Graph, Vec<bool>) {
         self.add_processes(transactions);
         if transactions.has_real_time {
             self.add_real_time(transactions);

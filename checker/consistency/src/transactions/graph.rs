@@ -37,15 +37,15 @@ pub(super) enum Kind {
 pub(super) struct Kinds(u8);
 
 impl Kinds {
-    pub const WW: Kinds = Kinds(1 << Kind::Ww as u8);
-    pub const WR: Kinds = Kinds(1 << Kind::Wr as u8);
-    pub const RW: Kinds =
+    pub(super) const WW: Kinds = Kinds(1 << Kind::Ww as u8);
+    pub(super) const WR: Kinds = Kinds(1 << Kind::Wr as u8);
+    pub(super) const RW: Kinds =
         Kinds(1 << Kind::Rw as u8 | 1 << Kind::RwAfterUpdate as u8 | 1 << Kind::RwFromGap as u8);
-    pub const PROCESS: Kinds = Kinds(1 << Kind::Process as u8);
-    pub const REAL_TIME: Kinds = Kinds(1 << Kind::RealTime as u8);
-    pub const OLDER: Kinds = Kinds(1 << Kind::Older as u8);
+    pub(super) const PROCESS: Kinds = Kinds(1 << Kind::Process as u8);
+    pub(super) const REAL_TIME: Kinds = Kinds(1 << Kind::RealTime as u8);
+    pub(super) const OLDER: Kinds = Kinds(1 << Kind::Older as u8);
 
-    pub fn has(self, kind: Kind) -> bool {
+    pub(super) fn has(self, kind: Kind) -> bool {
         self.0 >> kind as u8 & 1 == 1
     }
 }
@@ -72,7 +72,7 @@ pub(super) struct Rules {
 
 impl Rules {
     /// The points that an edge connects; see [`View`].
-    pub fn points(&self, (from, to, kind): Edge) -> (u32, u32) {
+    pub(super) fn points(&self, (from, to, kind): Edge) -> (u32, u32) {
         let (start, end) = (|node: u32| node << 1, |node: u32| node << 1 | 1);
         match kind {
             _ if !self.is_snapshot => (from, to),
@@ -97,7 +97,7 @@ pub(super) struct Graph {
 }
 
 impl Graph {
-    pub fn new(transactions: u32, nodes: u32, edges: &[Edge]) -> Graph {
+    pub(super) fn new(transactions: u32, nodes: u32, edges: &[Edge]) -> Graph {
         assert!(nodes < 1 << 30, "nodes are doubled for snapshot isolation, and numbered twice");
         let mut starts = vec![0; nodes as usize + 1];
         for &(from, ..) in edges {
@@ -116,16 +116,16 @@ impl Graph {
         Graph { transactions, starts, ends }
     }
 
-    pub fn len(&self) -> u32 {
+    pub(super) fn len(&self) -> u32 {
         self.starts.len() as u32 - 1
     }
 
-    pub fn edges_of(&self, node: u32) -> &[(u32, Kind)] {
+    pub(super) fn edges_of(&self, node: u32) -> &[(u32, Kind)] {
         &self.ends[self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize]
     }
 
     /// For each node, whether it has an edge.
-    pub fn connected(&self) -> Vec<bool> {
+    pub(super) fn connected(&self) -> Vec<bool> {
         let mut is_connected = vec![false; self.len() as usize];
         for (from, to, _) in self.edges() {
             (is_connected[from as usize], is_connected[to as usize]) = (true, true);
@@ -134,7 +134,7 @@ impl Graph {
     }
 
     /// Returns the graph without the edges between different components. It has the same cycles.
-    pub fn cyclic_part(&self, components: &Components) -> Graph {
+    pub(super) fn cyclic_part(&self, components: &Components) -> Graph {
         if components.cyclic.is_empty() {
             return Graph::new(self.transactions, self.len(), &[]);
         }
@@ -144,13 +144,13 @@ impl Graph {
     }
 
     /// Returns the graph with only the edges of these `kinds`.
-    pub fn only(&self, kinds: Kinds) -> Graph {
+    pub(super) fn only(&self, kinds: Kinds) -> Graph {
         let edges: Vec<Edge> = self.edges().filter(|&(.., kind)| kinds.has(kind)).collect();
         Graph::new(self.transactions, self.len(), &edges)
     }
 
     /// Returns the graph with the additional edges `more`.
-    pub fn with(&self, more: &[Edge]) -> Graph {
+    pub(super) fn with(&self, more: &[Edge]) -> Graph {
         let edges: Vec<Edge> = self.edges().chain(more.iter().copied()).collect();
         Graph::new(self.transactions, self.len(), &edges)
     }
@@ -176,17 +176,17 @@ pub(super) struct View<'a> {
 
 impl View<'_> {
     /// The number of points.
-    pub fn len(&self) -> u32 {
+    pub(super) fn len(&self) -> u32 {
         self.graph.len() << self.shift()
     }
 
-    pub fn node(&self, point: u32) -> u32 {
+    pub(super) fn node(&self, point: u32) -> u32 {
         point >> self.shift()
     }
 
     /// Returns the next point that must come after `point`, and the kind of the dependency, which
     /// is `None` from the start of a node to its end. `next`: the state of the iteration, first 0.
-    pub fn next(&self, point: u32, next: &mut u32) -> Option<(u32, Option<Kind>)> {
+    pub(super) fn next(&self, point: u32, next: &mut u32) -> Option<(u32, Option<Kind>)> {
         let edges = self.graph.edges_of(self.node(point));
         if !self.rules.is_snapshot {
             while let Some(&(to, kind)) = edges.get(*next as usize) {
@@ -213,17 +213,17 @@ impl View<'_> {
     }
 
     /// The first point of a node.
-    pub fn start(&self, node: u32) -> u32 {
+    pub(super) fn start(&self, node: u32) -> u32 {
         node << self.shift()
     }
 
     /// The last point of a node.
-    pub fn end(&self, node: u32) -> u32 {
+    pub(super) fn end(&self, node: u32) -> u32 {
         self.start(node) | self.shift()
     }
 
     /// The points that must directly follow `point`.
-    pub fn successors(&self, point: u32) -> impl Iterator<Item = u32> {
+    pub(super) fn successors(&self, point: u32) -> impl Iterator<Item = u32> {
         let mut next = 0;
         std::iter::from_fn(move || self.next(point, &mut next).map(|(to, _)| to))
     }
@@ -255,7 +255,7 @@ impl Components {
     /// Finds the components of `view`. Source: Pearce 2016, "A space-efficient algorithm for
     /// finding strongly connected components". It does not recurse here, because a component may
     /// have a million points.
-    pub fn new(view: &View<'_>) -> Components {
+    pub(super) fn new(view: &View<'_>) -> Components {
         let count = view.len();
         // The component of each point. Until it is known: the number of the point in the order of
         // discovery, or that of the earliest point that it reaches.

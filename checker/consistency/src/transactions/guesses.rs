@@ -27,7 +27,7 @@ pub(super) struct Guesses {
 
 impl Guesses {
     /// Starts with the order of `components`, which are those of `view` and have no cycles.
-    pub fn new(view: &View<'_>, components: &Components) -> Guesses {
+    pub(super) fn new(view: &View<'_>, components: &Components) -> Guesses {
         let mut places = vec![0; components.order.len()];
         for (place, &point) in (0..).zip(&components.order) {
             places[point as usize] = place;
@@ -43,7 +43,7 @@ impl Guesses {
     }
 
     /// Sets the pairs of points that `literal` orders: the first point comes before the second.
-    pub fn define(&mut self, literal: Lit, pairs: Vec<(u32, u32)>) {
+    pub(super) fn define(&mut self, literal: Lit, pairs: Vec<(u32, u32)>) {
         let index = literal.idx() as usize;
         if self.guesses.len() <= index {
             self.guesses.resize(index + 1, Vec::new());
@@ -53,7 +53,7 @@ impl Guesses {
 
     /// Returns cycles that together exclude all combinations of guesses. Call it only after the
     /// solver has found no solution. `solver`: another solver, which has no variables yet.
-    pub fn contradiction(mut self, mut solver: impl SolverInterface) -> Vec<Vec<Step>> {
+    pub(super) fn contradiction(mut self, mut solver: impl SolverInterface) -> Vec<Vec<Step>> {
         for _ in 0..self.guesses.len() / 2 {
             solver.new_var_default();
         }

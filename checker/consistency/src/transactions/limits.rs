@@ -47,7 +47,7 @@ pub(super) struct Limits {
 
 impl Limits {
     /// `steps`: the size of the history.
-    pub fn new(bounds: &Bounds, steps: usize) -> Limits {
+    pub(super) fn new(bounds: &Bounds, steps: usize) -> Limits {
         let steps = steps as u64;
         Limits {
             deadline: bounds.time.and_then(|time| Instant::now().checked_add(time)),
@@ -61,7 +61,7 @@ impl Limits {
     }
 
     /// Starts the work on a level.
-    pub fn start(&self, effort: Effort) {
+    pub(super) fn start(&self, effort: Effort) {
         let spare = self.spare();
         self.spare_at_start.set(spare);
         self.effort.set(effort);
@@ -75,7 +75,7 @@ impl Limits {
 
     /// The work that is left for all levels on which the verdict does not depend. It grows by the
     /// work on the other levels.
-    pub fn spare(&self) -> u64 {
+    pub(super) fn spare(&self) -> u64 {
         match self.effort() {
             Effort::Spare => self.work.get(),
             Effort::Slight => self.spare_at_start.get(),
@@ -85,27 +85,27 @@ impl Limits {
         }
     }
 
-    pub fn effort(&self) -> Effort {
+    pub(super) fn effort(&self) -> Effort {
         self.effort.get()
     }
 
     /// Whether there is time left. If not, records that this limit was reached.
-    pub fn have_time(&self) -> bool {
+    pub(super) fn have_time(&self) -> bool {
         self.require(self.deadline.is_none_or(|deadline| Instant::now() < deadline), Limit::Time)
     }
 
     /// Counts `work`, and returns whether the current level may go on.
-    pub fn spend(&self, work: usize) -> bool {
+    pub(super) fn spend(&self, work: usize) -> bool {
         self.have_time() && spend(&self.work, work as u64)
     }
 
     /// Whether the memory limit allows `bytes`. If not, records that this limit was reached.
-    pub fn have_memory(&self, bytes: usize) -> bool {
+    pub(super) fn have_memory(&self, bytes: usize) -> bool {
         self.require(bytes as u64 <= self.memory_bytes, Limit::Memory)
     }
 
     /// Returns a function for each step of the SAT solver, which returns true once it must stop.
-    pub fn stop(&self) -> impl Fn() -> bool + 'static {
+    pub(super) fn stop(&self) -> impl Fn() -> bool + 'static {
         const STEP_WORK: u64 = 20;
         let (deadline, work) = (self.deadline, Rc::clone(&self.work));
         move || {

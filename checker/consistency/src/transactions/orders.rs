@@ -47,7 +47,7 @@ pub(super) enum Order {
 }
 
 impl Orders {
-    pub fn new(graph: Graph, unordered: Vec<Vec<Version>>, are_lists: bool) -> Orders {
+    pub(super) fn new(graph: Graph, unordered: Vec<Vec<Version>>, are_lists: bool) -> Orders {
         if !are_lists {
             return Orders { groups: None, graph, unordered };
         }
@@ -70,7 +70,7 @@ impl Orders {
     /// Finds an order that respects the dependencies of `level`.
     /// `likely`: for each transaction, its place in an order that probably needs few changes.
     /// `is_violated`: whether the level is known to be violated, so that only cycles matter.
-    pub fn find(
+    pub(super) fn find(
         &self,
         transactions: &Transactions,
         level: Level,
@@ -156,7 +156,7 @@ impl Orders {
     }
 
     /// Finds an order for a level for which [`Level::is_weak`] is true.
-    pub fn find_weak(
+    pub(super) fn find_weak(
         &self,
         transactions: &Transactions,
         weak: &Weak<'_>,

@@ -18,7 +18,7 @@ impl Reach {
 
     /// Computes the matrix for `view`, which must have no cycles. `components`: those of `view`.
     /// `None` if the matrix exceeds the limits.
-    pub fn new(view: &View<'_>, components: &Components, limits: &Limits) -> Option<Reach> {
+    pub(super) fn new(view: &View<'_>, components: &Components, limits: &Limits) -> Option<Reach> {
         let has_edges = view.graph.connected();
         let mut rows = 0;
         let place = |point| {
@@ -58,7 +58,7 @@ impl Reach {
     }
 
     /// The approximate memory of the matrix for `view`.
-    pub fn bytes(view: &View<'_>) -> usize {
+    pub(super) fn bytes(view: &View<'_>) -> usize {
         let has_edges = view.graph.connected();
         let points = |nodes: &[bool]| view.start(nodes.iter().filter(|&&has| has).count() as u32);
         let columns = points(&has_edges[..view.graph.transactions as usize]);
@@ -66,7 +66,7 @@ impl Reach {
     }
 
     /// Whether `to`, a point of a transaction, must come after `from`.
-    pub fn has(&self, from: u32, to: u32) -> bool {
+    pub(super) fn has(&self, from: u32, to: u32) -> bool {
         let (from, to) = (self.places[from as usize], self.places[to as usize] as usize);
         from != Reach::NONE
             && to != Reach::NONE as usize
@@ -74,13 +74,13 @@ impl Reach {
     }
 
     /// Whether other dependencies imply `edge`.
-    pub fn implies(&self, edge: Edge) -> bool {
+    pub(super) fn implies(&self, edge: Edge) -> bool {
         let (from, to) = self.rules.points(edge);
         self.has(from, to)
     }
 
     /// Whether `edge` would close a cycle.
-    pub fn closes(&self, edge: Edge) -> bool {
+    pub(super) fn closes(&self, edge: Edge) -> bool {
         let (from, to) = self.rules.points(edge);
         self.has(to, from)
     }

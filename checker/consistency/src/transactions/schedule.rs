@@ -31,7 +31,7 @@ pub(super) struct Schedule<L> {
 impl<L: Copy + PartialEq> Schedule<L> {
     /// Creates an order of the points of `view`. `places`: for each, its place in an order that
     /// respects the dependencies.
-    pub fn with_places(view: &View<'_>, places: Vec<u32>, certain: L) -> Schedule<L> {
+    pub(super) fn with_places(view: &View<'_>, places: Vec<u32>, certain: L) -> Schedule<L> {
         let mut schedule = Schedule {
             after: vec![Vec::new(); places.len()],
             before: vec![Vec::new(); places.len()],
@@ -48,13 +48,13 @@ impl<L: Copy + PartialEq> Schedule<L> {
         schedule
     }
 
-    pub fn place(&self, point: u32) -> u32 {
+    pub(super) fn place(&self, point: u32) -> u32 {
         self.places[point as usize]
     }
 
     /// Adds the dependency that `from` comes before `to`, and moves points if necessary. Fails if
     /// `from` must come after `to`, with the path from `to` to `from`.
-    pub fn add(&mut self, from: u32, to: u32, guess: L) -> Result<(), Vec<Step<L>>> {
+    pub(super) fn add(&mut self, from: u32, to: u32, guess: L) -> Result<(), Vec<Step<L>>> {
         let (first, last) = (self.place(to), self.place(from));
         if first < last {
             let mut moved = [Vec::new(), self.later(to, from)?];
@@ -76,7 +76,7 @@ impl<L: Copy + PartialEq> Schedule<L> {
     }
 
     /// Removes a dependency, if it was added.
-    pub fn remove(&mut self, from: u32, to: u32, guess: L) {
+    pub(super) fn remove(&mut self, from: u32, to: u32, guess: L) {
         for (steps, end) in
             [(&mut self.after[from as usize], to), (&mut self.before[to as usize], from)]
         {

@@ -94,7 +94,7 @@ impl Impasse {
 
 impl Registers {
     /// `is_read`: whether a transaction that completes after a rank reads a value of a key.
-    pub fn new(
+    pub(crate) fn new(
         transactions: &Transactions,
         members: &[u32],
         is_read: impl Fn(Key, Value, Rank) -> bool,
@@ -132,7 +132,7 @@ impl Registers {
         registers
     }
 
-    pub fn initial(&self) -> Vec<Value> {
+    pub(crate) fn initial(&self) -> Vec<Value> {
         vec![Value::MISSING; self.keys.len()]
     }
 

@@ -43,7 +43,7 @@ pub(super) struct Question<'a> {
 
 impl<'a> Question<'a> {
     /// All pairs of versions of the same key.
-    pub fn all(keys: &'a [Vec<Version>]) -> impl Iterator<Item = Question<'a>> {
+    pub(super) fn all(keys: &'a [Vec<Version>]) -> impl Iterator<Item = Question<'a>> {
         let pairs = |versions: &'a Vec<Version>| {
             let others =
                 |(at, one)| versions[at + 1..].iter().map(move |other| Question { one, other });
@@ -52,12 +52,12 @@ impl<'a> Question<'a> {
         keys.iter().flat_map(pairs)
     }
 
-    pub fn swapped(self) -> Self {
+    pub(super) fn swapped(self) -> Self {
         Question { one: self.other, other: self.one }
     }
 
     /// The dependencies that follow if `one` was first.
-    pub fn edges(self) -> impl Iterator<Item = Edge> {
+    pub(super) fn edges(self) -> impl Iterator<Item = Edge> {
         let (first, second) = (self.one.writer, self.other.writer);
         let readers = self.one.readers.iter().filter(move |&&reader| reader != second);
         let missed = readers.map(move |&reader| (reader, second, Kind::Rw));

@@ -65,7 +65,7 @@ pub(super) struct Weak<'a> {
 impl Weak<'_> {
     /// Finds the transactions that each one knew. `graph`: the dependencies between all
     /// transactions that took effect.
-    pub fn new<'a>(
+    pub(super) fn new<'a>(
         transactions: &'a Transactions,
         is_effective: Vec<bool>,
         graph: &Graph,
@@ -116,7 +116,7 @@ impl Weak<'_> {
 
     /// The dependencies of `level` in addition to reads and the order of processes. `None` if the
     /// limits prevent this.
-    pub fn edges(&self, level: Level, limits: &Limits) -> Option<Vec<Edge>> {
+    pub(super) fn edges(&self, level: Level, limits: &Limits) -> Option<Vec<Edge>> {
         // The graph is built from a copy.
         const EDGE_BYTES: usize = 3 * size_of::<Edge>();
         let mut edges = Vec::new();
@@ -131,7 +131,7 @@ impl Weak<'_> {
 
     /// The reason why `from` must come before `to`, if this is one of the dependencies that
     /// [`Weak::edges`] returns for `level`.
-    pub fn reason(&self, level: Level, from: u32, to: u32) -> Option<Older> {
+    pub(super) fn reason(&self, level: Level, from: u32, to: u32) -> Option<Older> {
         let mut reason = None;
         // Only a read of `to`, or one of the initial state by `from`, can show this dependency.
         let mut readers = self.readers[to as usize].clone();
@@ -173,7 +173,12 @@ impl Weak<'_> {
 
     /// Whether `schedule`, which contains all transactions, respects the dependencies that
     /// [`Weak::edges`] returns for `level`. `None` if the limits prevent the check.
-    pub fn allows(&self, level: Level, schedule: &[Moment], limits: &Limits) -> Option<bool> {
+    pub(super) fn allows(
+        &self,
+        level: Level,
+        schedule: &[Moment],
+        limits: &Limits,
+    ) -> Option<bool> {
         let mut places = vec![0; self.is_effective.len()];
         for (place, moment) in schedule.iter().enumerate() {
             places[moment.transaction() as usize] = place;

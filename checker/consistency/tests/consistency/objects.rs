@@ -143,7 +143,7 @@ fn is_linearizable<S: Sample + Specification + Debug>(initial: S, calls: &[Call<
     tester.is_consistent()
 }
 
-pub fn verdict(kind: Kind, text: &str, seed: u64) -> Verdict {
+pub(crate) fn verdict(kind: Kind, text: &str, seed: u64) -> Verdict {
     let history = history::read(text.as_bytes(), None, &Pairing::default());
     let history = history.unwrap_or_else(|error| panic!("SEED={seed} {error}\n{text}"));
     let verdict = check(kind, &history.objects[0], &history.values, &Bounds::default());

@@ -11,7 +11,7 @@ use crate::message::{Append, Body};
 
 /// What a leader knows of a follower.
 #[derive(Clone, Default)]
-pub struct Progress {
+pub(super) struct Progress {
     /// The index of the next entry to send.
     next: u64,
     /// The index up to which the follower has acknowledged the log.
@@ -25,7 +25,7 @@ pub struct Progress {
 }
 
 /// A read that waits until a majority confirms that this node still leads.
-pub struct UnconfirmedRead {
+pub(super) struct UnconfirmedRead {
     origin: NodeId,
     id: u64,
     /// The first round of heartbeats after the arrival of the read.

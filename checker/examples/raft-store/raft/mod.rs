@@ -30,10 +30,10 @@ const RETRY_MS: u64 = 200;
 /// The number of entries in one message, at most.
 const BATCH_ENTRIES_MAX: usize = 4;
 /// The number of applied entries after which a node takes a snapshot.
-pub const SNAPSHOT_INTERVAL: u64 = 50;
+pub(crate) const SNAPSHOT_INTERVAL: u64 = 50;
 
 #[derive(Clone, Copy)]
-pub struct Config {
+pub(crate) struct Config {
     pub me: NodeId,
     pub nodes: usize,
     pub bug: Bug,
@@ -42,7 +42,7 @@ pub struct Config {
 }
 
 /// One node. All roles share the fields, because some bugs are about state that outlives its role.
-pub struct Raft<H> {
+pub(crate) struct Raft<H> {
     pub host: H,
     config: Config,
 
@@ -83,7 +83,7 @@ pub struct Raft<H> {
 
 impl<H: Host> Raft<H> {
     /// Starts a follower from the files of `host`. Panics if they are damaged.
-    pub fn start(host: H, config: Config) -> Raft<H> {
+    pub(crate) fn start(host: H, config: Config) -> Raft<H> {
         let mut raft = Raft {
             host,
             config,
@@ -111,17 +111,17 @@ impl<H: Host> Raft<H> {
         raft
     }
 
-    pub fn leads(&self) -> bool {
+    pub(crate) fn leads(&self) -> bool {
         self.leader == Some(self.config.me)
     }
 
     /// Returns the time at which `step` must be called, even without an input.
-    pub fn timer_ms(&self) -> u64 {
+    pub(crate) fn timer_ms(&self) -> u64 {
         self.timer_ms
     }
 
     /// Does all that is due. Call it after each input, and at the time `timer_ms`.
-    pub fn step(&mut self) {
+    pub(crate) fn step(&mut self) {
         if !self.leads() && self.timer_ms <= self.host.now_ms() {
             self.become_candidate();
         }
@@ -145,7 +145,7 @@ impl<H: Host> Raft<H> {
     }
 
     /// Handles a message. The answers leave in the next `step`.
-    pub fn receive(&mut self, Message { from, term, body }: Message) {
+    pub(crate) fn receive(&mut self, Message { from, term, body }: Message) {
         if from >= self.config.nodes {
             return;
         }

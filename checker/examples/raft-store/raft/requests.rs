@@ -5,7 +5,7 @@ use super::{RETRY_MS, Raft};
 use crate::host::{ClientId, Host};
 use crate::message::Body;
 
-pub struct Request {
+pub(super) struct Request {
     client: ClientId,
     /// `OPERATION KEY ARGUMENTS`.
     text: String,
@@ -23,14 +23,14 @@ impl Request {
 
 impl<H: Host> Raft<H> {
     /// Takes a request of the form `OPERATION KEY ARGUMENTS`.
-    pub fn request(&mut self, client: ClientId, text: String) {
+    pub(crate) fn request(&mut self, client: ClientId, text: String) {
         self.last_request_id += 1;
         let request = Request { client, text, read_index: None, due_ms: 0 };
         self.requests.insert(self.last_request_id, request);
     }
 
     /// Drops the requests of a client that has left. Its writes may still happen.
-    pub fn forget(&mut self, client: ClientId) {
+    pub(crate) fn forget(&mut self, client: ClientId) {
         self.requests.retain(|_, request| request.client != client);
     }
 

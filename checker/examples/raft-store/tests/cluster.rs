@@ -9,7 +9,7 @@ use crate::host::{ClientId, NodeId};
 use crate::message::Message;
 use crate::raft::{Config, Raft};
 
-pub struct Cluster {
+pub(super) struct Cluster {
     bug: Bug,
     /// `None` is a node that has failed to start.
     nodes: Vec<Option<Raft<FakeHost>>>,
@@ -18,7 +18,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Returns a cluster in which all nodes follow node 0.
-    pub fn new(size: usize, bug: Bug) -> Cluster {
+    pub(super) fn new(size: usize, bug: Bug) -> Cluster {
         let mut cluster = Cluster { bug, nodes: Vec::new(), last_client: 0 };
         cluster.nodes.resize_with(size, || None);
 
@@ -31,7 +31,7 @@ impl Cluster {
     }
 
     /// Lets the nodes of `group` campaign in their order, and returns the first that wins.
-    pub fn elect(&mut self, group: &[NodeId]) -> NodeId {
+    pub(super) fn elect(&mut self, group: &[NodeId]) -> NodeId {
         for &node in group {
             self.fire_timer(node, group);
             if self.node(node).leads() {
@@ -42,7 +42,7 @@ impl Cluster {
     }
 
     /// Makes a leader send heartbeats, or another node campaign.
-    pub fn fire_timer(&mut self, node: NodeId, group: &[NodeId]) {
+    pub(super) fn fire_timer(&mut self, node: NodeId, group: &[NodeId]) {
         let raft = self.node(node);
         raft.host.now_ms = raft.host.now_ms.max(raft.timer_ms());
         raft.step();
@@ -50,7 +50,7 @@ impl Cluster {
     }
 
     /// Returns the reply to a request. Without one, the client gives up.
-    pub fn call(&mut self, node: NodeId, text: &str, group: &[NodeId]) -> Option<String> {
+    pub(super) fn call(&mut self, node: NodeId, text: &str, group: &[NodeId]) -> Option<String> {
         // A node that has failed to start answers nothing.
         self.nodes[node].as_ref()?;
 
@@ -61,7 +61,7 @@ impl Cluster {
     }
 
     /// Starts the request of a new client, and delivers no message.
-    pub fn request(&mut self, node: NodeId, text: &str) -> ClientId {
+    pub(super) fn request(&mut self, node: NodeId, text: &str) -> ClientId {
         self.last_client += 1;
         let client = self.last_client;
         self.node(node).request(client, text.to_owned());
@@ -69,19 +69,19 @@ impl Cluster {
         client
     }
 
-    pub fn reply(&mut self, node: NodeId, client: ClientId) -> Option<String> {
+    pub(super) fn reply(&mut self, node: NodeId, client: ClientId) -> Option<String> {
         let replies = &self.node(node).host.replies;
         let (_, text) = replies.iter().find(|(receiver, _)| *receiver == client)?;
         Some(text.clone())
     }
 
     /// Returns the messages in flight from `from` to `to`. The others from `from` are lost.
-    pub fn intercept(&mut self, from: NodeId, to: NodeId) -> Vec<Message> {
+    pub(super) fn intercept(&mut self, from: NodeId, to: NodeId) -> Vec<Message> {
         let sent = self.node(from).host.sent.drain(..);
         sent.filter(|(receiver, _)| *receiver == to).map(|(_, message)| message).collect()
     }
 
-    pub fn deliver(&mut self, to: NodeId, messages: &[Message]) {
+    pub(super) fn deliver(&mut self, to: NodeId, messages: &[Message]) {
         let Some(raft) = &mut self.nodes[to] else { return };
         for message in messages {
             raft.receive(Message::decode(message.encode().as_bytes()).expect("it is undamaged"));
@@ -89,11 +89,11 @@ impl Cluster {
         }
     }
 
-    pub fn set_power(&mut self, node: NodeId, power: Power) {
+    pub(super) fn set_power(&mut self, node: NodeId, power: Power) {
         self.node(node).host.power = power;
     }
 
-    pub fn restart(&mut self, node: NodeId) {
+    pub(super) fn restart(&mut self, node: NodeId) {
         let raft = self.nodes[node].take().expect("the node runs");
         self.start(node, raft.host.restarted());
     }

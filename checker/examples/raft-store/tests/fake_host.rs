@@ -4,7 +4,7 @@ use crate::host::{ClientId, File, Host, NodeId};
 use crate::message::Message;
 
 #[derive(Default)]
-pub struct FakeHost {
+pub(super) struct FakeHost {
     pub now_ms: u64,
     pub sent: Vec<(NodeId, Message)>,
     pub replies: Vec<(ClientId, String)>,
@@ -14,7 +14,7 @@ pub struct FakeHost {
 }
 
 #[derive(Default, PartialEq)]
-pub enum Power {
+pub(super) enum Power {
     #[default]
     On,
     /// The power fails in the middle of the next append to the log.
@@ -27,7 +27,7 @@ pub enum Power {
 
 impl FakeHost {
     /// Returns the host after a restart, which only the files survive.
-    pub fn restarted(self) -> FakeHost {
+    pub(super) fn restarted(self) -> FakeHost {
         FakeHost { log: self.log, snapshot: self.snapshot, ..FakeHost::default() }
     }
 

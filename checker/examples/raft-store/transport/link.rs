@@ -21,7 +21,7 @@ const ACKNOWLEDGEMENT_TIMEOUT_MS: u32 = 2000;
 /// A queue of this size takes no further frame. A shorter one takes a frame of any size.
 const QUEUE_FULL_BYTES: usize = 1 << 16;
 
-pub struct Link {
+pub(super) struct Link {
     address: SocketAddr,
     connection: Option<Connection>,
     last_attempt: Option<Instant>,
@@ -36,12 +36,12 @@ struct Connection {
 }
 
 impl Link {
-    pub fn new(address: SocketAddr) -> Link {
+    pub(super) fn new(address: SocketAddr) -> Link {
         Link { address, connection: None, last_attempt: None }
     }
 
     /// Sends, queues or drops a whole frame. Starts to connect if necessary.
-    pub fn send(&mut self, frame: &[u8]) {
+    pub(super) fn send(&mut self, frame: &[u8]) {
         self.connect_if_due();
         let Some(connection) = &mut self.connection else { return };
         if connection.queue.len() >= QUEUE_FULL_BYTES {
@@ -56,7 +56,7 @@ impl Link {
     }
 
     /// Returns the socket to wait for, if there is a connection.
-    pub fn socket(&self) -> Option<PollFd<'_>> {
+    pub(super) fn socket(&self) -> Option<PollFd<'_>> {
         let connection = self.connection.as_ref()?;
         let mut flags = PollFlags::IN;
         if !connection.queue.is_empty() {
@@ -66,7 +66,7 @@ impl Link {
     }
 
     /// Handles what `poll` has reported for `socket`.
-    pub fn handle(&mut self, flags: PollFlags) {
+    pub(super) fn handle(&mut self, flags: PollFlags) {
         if flags == PollFlags::OUT {
             self.flush();
         } else if !flags.is_empty() {

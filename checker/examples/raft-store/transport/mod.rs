@@ -8,14 +8,14 @@ mod udp;
 
 use crate::host::NodeId;
 use crate::message::Message;
-pub use tcp::Tcp;
-pub use udp::Udp;
+pub(crate) use tcp::Tcp;
+pub(crate) use udp::Udp;
 
 /// The size of one read from a socket. It suffices for every datagram.
 const READ_BYTES_MAX: usize = 1 << 16;
 
 /// No method waits for a peer.
-pub trait Transport {
+pub(crate) trait Transport {
     /// Sends a message, or drops it.
     fn send(&mut self, to: NodeId, message: &Message);
 

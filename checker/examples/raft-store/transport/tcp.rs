@@ -19,7 +19,7 @@ const INCOMING_MAX: usize = 64;
 /// A greater length means that the other end does not speak this protocol.
 const MESSAGE_BYTES_MAX: usize = 1 << 26;
 
-pub struct Tcp {
+pub(crate) struct Tcp {
     listener: TcpListener,
     /// The oldest connection is first.
     incoming: Vec<Incoming>,
@@ -36,7 +36,7 @@ struct Incoming {
 
 impl Tcp {
     /// `addresses`: those of all nodes, including `me`.
-    pub fn bind(me: NodeId, addresses: Vec<SocketAddr>) -> io::Result<Tcp> {
+    pub(crate) fn bind(me: NodeId, addresses: Vec<SocketAddr>) -> io::Result<Tcp> {
         let listener = TcpListener::bind(addresses[me])?;
         listener.set_nonblocking(true)?;
         let links = addresses.into_iter().map(Link::new).collect();

@@ -9,7 +9,7 @@ use super::{READ_BYTES_MAX, Transport};
 use crate::host::NodeId;
 use crate::message::Message;
 
-pub struct Udp {
+pub(crate) struct Udp {
     socket: UdpSocket,
     addresses: Vec<SocketAddr>,
     buffer: Vec<u8>,
@@ -17,7 +17,7 @@ pub struct Udp {
 
 impl Udp {
     /// `addresses`: those of all nodes, including `me`.
-    pub fn bind(me: NodeId, addresses: Vec<SocketAddr>) -> io::Result<Udp> {
+    pub(crate) fn bind(me: NodeId, addresses: Vec<SocketAddr>) -> io::Result<Udp> {
         let socket = UdpSocket::bind(addresses[me])?;
         socket.set_nonblocking(true)?;
         Ok(Udp { socket, addresses, buffer: vec![0; READ_BYTES_MAX] })

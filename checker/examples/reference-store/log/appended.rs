@@ -19,7 +19,7 @@ struct Appended {
     records: usize,
 }
 
-pub fn open(options: &Options) -> io::Result<(Box<dyn Log>, Values)> {
+pub(super) fn open(options: &Options) -> io::Result<(Box<dyn Log>, Values)> {
     if fs::exists(MANIFEST)? && fs::read(MANIFEST)? != FORMAT {
         return Err(io::Error::other("the manifest is damaged"));
     }

@@ -14,7 +14,7 @@ struct Mapped {
     end: usize,
 }
 
-pub fn open() -> io::Result<(Box<dyn Log>, Values)> {
+pub(super) fn open() -> io::Result<(Box<dyn Log>, Values)> {
     let file = open_file(true)?;
     let protection = libc::PROT_READ | libc::PROT_WRITE;
     // SAFETY: the kernel chooses the address, so the mapping replaces no memory that is in use.

@@ -16,14 +16,14 @@ mod mapped;
 mod preallocated;
 mod record;
 
-pub use record::encode;
+pub(crate) use record::encode;
 
 const LOG: &str = "log";
 
 /// Keys with their values: the contents of a store, or the changes in a record.
-pub type Values = BTreeMap<String, Json>;
+pub(crate) type Values = BTreeMap<String, Json>;
 
-pub trait Log: Send {
+pub(crate) trait Log: Send {
     fn append(&mut self, record: &[u8]) -> io::Result<()>;
 
     fn sync(&mut self) -> io::Result<()>;
@@ -35,7 +35,7 @@ pub trait Log: Send {
 }
 
 /// Opens or creates the log in the current directory. The values that it returns are durable.
-pub fn open(options: &Options) -> io::Result<(Box<dyn Log>, Values)> {
+pub(crate) fn open(options: &Options) -> io::Result<(Box<dyn Log>, Values)> {
     match options.log {
         LogKind::Appended => appended::open(options),
         LogKind::Preallocated => preallocated::open(options.has(Switch::Sparse)),

@@ -11,7 +11,7 @@ use rustix::fs::{FallocateFlags, fallocate};
 
 use super::{LOG, Log, Values, record, sync_directory};
 
-pub const SIZE_BYTES: usize = 4 << 20;
+pub(super) const SIZE_BYTES: usize = 4 << 20;
 
 struct Preallocated {
     file: File,
@@ -19,14 +19,14 @@ struct Preallocated {
     end: usize,
 }
 
-pub fn open(is_sparse: bool) -> io::Result<(Box<dyn Log>, Values)> {
+pub(super) fn open(is_sparse: bool) -> io::Result<(Box<dyn Log>, Values)> {
     let file = open_file(is_sparse)?;
     let (values, end) = record::replay(BufReader::new(&file))?;
     Ok((Box::new(Preallocated { file, end }), values))
 }
 
 /// Opens the file of the log, and gives it `SIZE_BYTES`.
-pub fn open_file(is_sparse: bool) -> io::Result<File> {
+pub(super) fn open_file(is_sparse: bool) -> io::Result<File> {
     let file = File::options().read(true).write(true).create(true).truncate(false).open(LOG)?;
     if is_sparse {
         file.set_len(SIZE_BYTES as u64)?;
@@ -41,7 +41,7 @@ pub fn open_file(is_sparse: bool) -> io::Result<File> {
 }
 
 /// Returns the offset behind a record that starts at `start`, if the record fits into the file.
-pub fn end_of(record: &[u8], start: usize) -> io::Result<usize> {
+pub(super) fn end_of(record: &[u8], start: usize) -> io::Result<usize> {
     let end = start + record.len();
     if end > SIZE_BYTES {
         return Err(io::Error::other("the log is full; use a shorter run or smaller values"));

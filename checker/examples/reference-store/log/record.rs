@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind, Read};
 
 use super::Values;
 
-pub fn encode(changes: &Values) -> Vec<u8> {
+pub(crate) fn encode(changes: &Values) -> Vec<u8> {
     let mut body = serde_json::to_vec(changes).expect("the keys are strings");
     body.push(b'\n');
     let size_bytes = u32::try_from(body.len()).expect("values have at most 2 MiB");
@@ -12,7 +12,7 @@ pub fn encode(changes: &Values) -> Vec<u8> {
 }
 
 /// Applies the records before the first incomplete one. Also returns their size in bytes.
-pub fn replay(mut log: impl Read) -> io::Result<(Values, usize)> {
+pub(super) fn replay(mut log: impl Read) -> io::Result<(Values, usize)> {
     let mut values = Values::new();
     let mut end = 0;
     loop {

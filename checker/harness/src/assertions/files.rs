@@ -67,12 +67,17 @@ pub(super) struct Limits {
 }
 
 impl Directory {
-    pub fn new(path: PathBuf, reporter: String) -> Directory {
+    pub(super) fn new(path: PathBuf, reporter: String) -> Directory {
         Directory { path, reporter, positions: BTreeMap::new() }
     }
 
     /// Passes each new line to `take`. `has_ended`: whether no more bytes will come.
-    pub fn read(&mut self, has_ended: bool, limits: &mut Limits, take: &mut dyn FnMut(Line<'_>)) {
+    pub(super) fn read(
+        &mut self,
+        has_ended: bool,
+        limits: &mut Limits,
+        take: &mut dyn FnMut(Line<'_>),
+    ) {
         for name in self.file_names() {
             let file = self.path.join(&name);
             let position = self.positions.entry(name).or_default();
@@ -82,7 +87,7 @@ impl Directory {
     }
 
     /// For each file that a program has opened, whether it has any bytes.
-    pub fn opened_files(&self) -> Vec<bool> {
+    pub(crate) fn opened_files(&self) -> Vec<bool> {
         let files =
             self.positions.keys().filter_map(|name| fs::metadata(self.path.join(name)).ok());
         // The sandbox marks the file that only leads to the others.
@@ -90,7 +95,7 @@ impl Directory {
     }
 
     /// The names of the files that are not read, each with whether it has assertions.
-    pub fn other_files(&self) -> Vec<(String, bool)> {
+    pub(crate) fn other_files(&self) -> Vec<(String, bool)> {
         let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
         let mut pending = Vec::from_iter(
             entries(&self.path).filter(|entry| !self.positions.contains_key(&entry.file_name())),
@@ -121,7 +126,7 @@ impl Directory {
     }
 
     /// Removes the directory, unless it holds something. After an error, only empty files remain.
-    pub fn remove_if_empty(&self) {
+    pub(super) fn remove_if_empty(&self) {
         for (name, position) in &self.positions {
             if position.bytes == 0
                 && fs::metadata(self.path.join(name)).is_ok_and(|file| file.len() == 0)
@@ -133,7 +138,7 @@ impl Directory {
     }
 
     /// Frees the space of the bytes that were not read.
-    pub fn discard_unread(&self) {
+    pub(crate) fn discard_unread(&self) {
         for (name, position) in &self.positions {
             let file = File::options().write(true).open(self.path.join(name));
             // After an error, only the space stays in use.

@@ -34,7 +34,7 @@ mod json;
 mod line;
 
 use files::{Contents, Directory, Limits, Line};
-pub use line::{Assertion, AssertionKind};
+pub use line::Assertion;
 use line::{Evaluation, Parsed};
 
 /// The directory below that of the nodes.

@@ -120,30 +120,30 @@ impl Availability {
 }
 
 impl Tracker {
-    pub fn availability(&self) -> &Availability {
+    pub(super) fn availability(&self) -> &Availability {
         &self.availability
     }
 
-    pub fn start_fault(&mut self, now_ns: u64) {
+    pub(super) fn start_fault(&mut self, now_ns: u64) {
         self.first_fault_ns.get_or_insert(now_ns);
     }
 
-    pub fn fail_before_faults(&mut self, node: NodeId) {
+    pub(super) fn fail_before_faults(&mut self, node: NodeId) {
         self.availability.nodes.entry(node.0).or_default().failed_before_faults = true;
     }
 
-    pub fn set_first_writers(&mut self, nodes: BTreeSet<u16>, has_refusal: bool) {
+    pub(super) fn set_first_writers(&mut self, nodes: BTreeSet<u16>, has_refusal: bool) {
         self.availability.first_writers = nodes;
         self.availability.had_refused_write |= has_refusal;
     }
 
     /// Counts an operation outside the load.
-    pub fn complete_other(&mut self, reply: &Reply<'_>) {
+    pub(crate) fn complete_other(&mut self, reply: &Reply<'_>) {
         self.count_failure(reply);
     }
 
     /// Counts an operation of the load or a probe. Returns what it shows about the service.
-    pub fn complete<'a>(&mut self, time_ns: Range<u64>, reply: &Reply<'a>) -> Evidence<'a> {
+    pub(super) fn complete<'a>(&mut self, time_ns: Range<u64>, reply: &Reply<'a>) -> Evidence<'a> {
         self.count_failure(reply);
         let is_answered = !matches!(reply.completion, Completion::Indeterminate(_));
         if is_answered {

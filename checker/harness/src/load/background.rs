@@ -15,7 +15,7 @@ use crate::workloads::{Completion, Values, Workload};
 pub const BACKGROUND_PROCESSES: u64 = 900_000_000;
 
 /// Its keys have numbers from here on.
-pub const BACKGROUND_KEYS: usize = 900_000_000;
+pub(crate) const BACKGROUND_KEYS: usize = 900_000_000;
 
 /// Number of its keys.
 const KEYS: usize = 24;

@@ -23,7 +23,7 @@ pub(super) struct EarlierData {
 }
 
 impl EarlierData {
-    pub fn invoke(&mut self, operation: &Operation) {
+    pub(super) fn invoke(&mut self, operation: &Operation) {
         self.invoked += 1;
         if self.invoked < FIRST_OPERATIONS {
             let argument = &operation.argument;
@@ -32,7 +32,7 @@ impl EarlierData {
     }
 
     /// Notes a successful operation of the load.
-    pub fn succeed(&mut self, operation: &Operation, result: &Json) {
+    pub(super) fn succeed(&mut self, operation: &Operation, result: &Json) {
         if self.invoked >= FIRST_OPERATIONS {
             return;
         }

@@ -33,14 +33,16 @@ mod stored_outages;
 mod tally;
 mod values;
 
-pub use additions::{Addition, Additions};
+pub use additions::Addition;
 pub use availability::{Availability, Failures, Usage};
-pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
+pub(crate) use background::BACKGROUND_KEYS;
+pub use background::{BACKGROUND_PROCESSES, Background};
 pub use chase::Chase;
 pub use cold_keys::{COLD_KEYS, COLD_PROCESSES, ColdKeys};
 pub use earlier_data::is_value_of_checker;
 pub use fault_record::FaultRecord;
-pub use last_writes::{LastWrite, LastWrites};
+pub use last_writes::LastWrite;
+pub(crate) use last_writes::LastWrites;
 pub use probes::{Dispatcher, PROBE_PROCESSES, ProbeControl, Reserved, probe_client};
 pub use recorder::{
     AUDIT_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FINAL_VALUE_PREFIX,
@@ -124,18 +126,9 @@ pub struct ClientLoad<'a> {
     pub starts: &'a [u64],
 }
 
-/// Performs operations until the load is over, with a new process whenever one retires. Fails
-/// if no socket can be opened.
+/// Performs operations until the load is over, with a new process whenever one retires. Between its operations, the
+/// client sends the `probes`, and those of the `chase`. Fails if no socket can be opened.
 pub fn run_client(
-    load: ClientLoad<'_>,
-    client: Box<dyn Client>,
-    shared: &Shared<'_>,
-) -> io::Result<()> {
-    run_client_with(load, client, None, None, shared)
-}
-
-/// As [`run_client`]. Between its operations, the client sends the `probes`, and those of the `chase`.
-pub fn run_client_with(
     load: ClientLoad<'_>,
     client: Box<dyn Client>,
     mut probes: Option<Dispatcher>,
@@ -240,7 +233,7 @@ mod tests {
         let shared =
             Shared { recorder, rate_limit, seen_values, clients: 2, started, is_over: &is_over };
         let generator = Generator::of(&REGISTER, 7, 0, 1, true);
-        run_client(ClientLoad { number: 0, generator, starts: &[] }, client, &shared)
+        run_client(ClientLoad { number: 0, generator, starts: &[] }, client, None, None, &shared)
             .expect("no socket");
         assert_eq!(received.iter().collect::<Vec<u64>>(), [0, 0, 0, 2, 2]);
     }

@@ -29,24 +29,24 @@ pub(super) struct Processes {
 
 impl Processes {
     /// The processes `first`, `first + step`, and so on.
-    pub fn new(first: u64, step: u64) -> Processes {
+    pub(super) fn new(first: u64, step: u64) -> Processes {
         Processes { number: first, step, served_by: None }
     }
 
-    pub fn retire(&mut self) {
+    pub(super) fn retire(&mut self) {
         self.number += self.step;
         self.served_by = None;
     }
 }
 
 impl<'a> Session<'a> {
-    pub fn new(client: Box<dyn Client>, recorder: &'a Recorder) -> Session<'a> {
+    pub(super) fn new(client: Box<dyn Client>, recorder: &'a Recorder) -> Session<'a> {
         Session { process: Process::of(0, client, recorder), connections: 0 }
     }
 
     /// Performs an operation and its follow-up as the present one of `processes`. Returns whether that has succeeded.
     /// Fails if no socket can be opened.
-    pub fn perform(
+    pub(super) fn perform(
         &mut self,
         processes: &mut Processes,
         operation: &Operation,
@@ -86,7 +86,7 @@ impl<'a> Session<'a> {
     }
 
     /// Performs the reads of cold keys that are due at its node, and then the writes, until one fails.
-    pub fn use_cold_keys(
+    pub(crate) fn use_cold_keys(
         &mut self,
         processes: &mut Processes,
         may_write: bool,
@@ -114,12 +114,12 @@ impl<'a> Session<'a> {
     }
 
     /// Starts the programs of its client, if those are slow to start.
-    pub fn prepare(&mut self) {
+    pub(super) fn prepare(&mut self) {
         self.process.client.prepare();
     }
 
     /// Moves on if the client is at one of these nodes, and can move.
-    pub fn leave(&mut self, nodes: &[u16]) -> io::Result<()> {
+    pub(super) fn leave(&mut self, nodes: &[u16]) -> io::Result<()> {
         for _ in nodes {
             if self.process.client.current_node().is_some_and(|node| nodes.contains(&node.0)) {
                 self.connections += 1;

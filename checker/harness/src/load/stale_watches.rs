@@ -32,7 +32,7 @@ pub(super) struct WatchProgress {
 
 impl WatchProgress {
     /// Takes an operation of the workload `watch`.
-    pub fn add(
+    pub(super) fn add(
         &mut self,
         operation: &Operation,
         completion: &Completion,

@@ -72,7 +72,12 @@ pub(super) enum Phase {
 impl Change {
     /// Starts a change. `removes`: whether the node is removed first. `log` receives the output of
     /// the commands.
-    pub fn start(node: NodeId, means: Means, removes: bool, log: File) -> io::Result<Change> {
+    pub(super) fn start(
+        node: NodeId,
+        means: Means,
+        removes: bool,
+        log: File,
+    ) -> io::Result<Change> {
         let phase = Arc::new(Mutex::new(Phase::OldDisk));
         let operator = Operator { phase: phase.clone(), log };
         let thread = thread::Builder::new().spawn(move || {

@@ -93,48 +93,48 @@ fn entries<'a>(lines: &[Line<'a>]) -> Vec<Entry<'a>> {
 }
 
 impl<'a> Entry<'a> {
-    pub fn lines(&self) -> impl DoubleEndedIterator<Item = &Line<'a>> {
+    pub(super) fn lines(&self) -> impl DoubleEndedIterator<Item = &Line<'a>> {
         [&self.head].into_iter().chain(&self.details)
     }
 
     /// The frames of a stack trace that is printed below its error.
-    pub fn frames(&self) -> impl Iterator<Item = &Line<'a>> {
+    pub(super) fn frames(&self) -> impl Iterator<Item = &Line<'a>> {
         self.details.iter().filter(|line| line.is_frame())
     }
 
     /// Whether its error is in the next entry, as after a traceback of Python.
-    pub fn precedes_error(&self) -> bool {
+    pub(crate) fn precedes_error(&self) -> bool {
         let is_python = |line: &Line<'_>| line.body.trim_start().starts_with("File \"");
         self.quotes_source
             || self.lines().any(is_python)
             || self.head.body.starts_with("** Reason for termination")
     }
 
-    pub fn has_trace(&self) -> bool {
+    pub(crate) fn has_trace(&self) -> bool {
         !self.precedes_error() && self.frames().next().is_some()
     }
 }
 
 impl<'a> Line<'a> {
-    pub fn new(number: usize, line: &'a str) -> Line<'a> {
+    pub(super) fn new(number: usize, line: &'a str) -> Line<'a> {
         let (date, rest) = line.split_once(' ').unwrap_or((line, ""));
         let time = humantime::parse_rfc3339(date).ok();
         let text = if time.is_some() { rest } else { line };
         Line { number, time, text, body: text }
     }
 
-    pub fn has(&self, parts: &[&str]) -> bool {
+    pub(super) fn has(&self, parts: &[&str]) -> bool {
         parts.iter().any(|part| self.text.contains(part))
     }
 
     /// As [`Line::has`], but ignores the case. `words`: in lower case.
-    pub fn has_word(&self, words: &[&str]) -> bool {
+    pub(crate) fn has_word(&self, words: &[&str]) -> bool {
         let text = self.text.to_lowercase();
         words.iter().any(|word| text.contains(word))
     }
 
     /// Whether it is indented, and names a function or a place such as `db.go:7`.
-    pub fn is_frame(&self) -> bool {
+    pub(super) fn is_frame(&self) -> bool {
         let is_place = |word: &str| {
             let Some((file, rest)) = word.split_once(':') else { return false };
             let extension = file.rsplit_once('.').map_or("", |(_, extension)| extension);

@@ -16,7 +16,7 @@ pub(super) enum Level {
 
 impl Level {
     /// The first level in capitals, in brackets or in a field, or the letter of glog, as in `W0115`.
-    pub fn of(line: &str) -> Option<Level> {
+    pub(super) fn of(line: &str) -> Option<Level> {
         let words = line.split(|character: char| !character.is_alphanumeric());
         let mut previous = "";
         for word in words.filter(|word| !word.is_empty()).take(WORDS_MAX) {

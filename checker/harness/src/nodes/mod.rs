@@ -77,7 +77,7 @@ pub use lifecycle::RestartPolicy;
 pub use log_words::is_date_word;
 pub use logs::{error_in_tail, tail_of_log};
 pub use quorate_lab::clocks;
-pub use stack_traces::{StackTrace, most_frequent_trace};
+pub use stack_traces::most_frequent_trace;
 use state::NodeState;
 pub use supervisor::Health;
 pub use system::*;
@@ -90,7 +90,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The rate of a correct clock, in percent of the true rate.
-pub const TRUE_PERCENT: u32 = 100;
+pub(crate) const TRUE_PERCENT: u32 = 100;
 
 /// The nodes of one cluster. They are killed on drop.
 pub struct Nodes {

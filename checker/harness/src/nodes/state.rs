@@ -70,29 +70,29 @@ pub(super) enum Until {
 }
 
 impl NodeState {
-    pub fn phase(&self) -> Phase {
+    pub(super) fn phase(&self) -> Phase {
         self.phase
     }
 
-    pub fn latest_start(&self) -> Option<Start> {
+    pub(crate) fn latest_start(&self) -> Option<Start> {
         self.start
     }
 
-    pub fn disk_failure(&self) -> Option<DiskFailure> {
+    pub(crate) fn disk_failure(&self) -> Option<DiskFailure> {
         self.disk_failure
     }
 
-    pub fn has_damaged_file(&self) -> bool {
+    pub(crate) fn has_damaged_file(&self) -> bool {
         self.disk_failure.is_some_and(|failure| failure.until == Until::EndOfRun)
     }
 
     /// Whether the checker restarts the node if it exits now.
-    pub fn is_supervised(&self) -> bool {
+    pub(crate) fn is_supervised(&self) -> bool {
         self.phase == Phase::OutOfMemory || self.expects_failed_call || self.disk_failure.is_some()
     }
 
     /// The node gets a new process. On a full disk, that process inherits the failure of the last.
-    pub fn start(&mut self, now: Instant, is_disk_full: bool) {
+    pub(super) fn start(&mut self, now: Instant, is_disk_full: bool) {
         assert_eq!(self.phase, Phase::Down);
         self.phase = Phase::Running;
         self.start = Some(Start { began: now, finished: None, was_port_closed: false });
@@ -107,44 +107,44 @@ impl NodeState {
         }
     }
 
-    pub fn find_port_closed(&mut self) {
+    pub(crate) fn find_port_closed(&mut self) {
         if let Some(start) = &mut self.start {
             start.was_port_closed = true;
         }
     }
 
-    pub fn finish_start(&mut self, now: Instant) {
+    pub(crate) fn finish_start(&mut self, now: Instant) {
         if let Some(start) = &mut self.start {
             start.finished.get_or_insert(now);
         }
     }
 
-    pub fn stop(&mut self) {
+    pub(super) fn stop(&mut self) {
         assert!(matches!(self.phase, Phase::Running | Phase::OutOfMemory));
         self.phase = Phase::Down;
     }
 
-    pub fn exhaust_memory(&mut self) {
+    pub(super) fn exhaust_memory(&mut self) {
         assert!(matches!(self.phase, Phase::Running | Phase::OutOfMemory));
         self.phase = Phase::OutOfMemory;
     }
 
-    pub fn restore_memory(&mut self) {
+    pub(crate) fn restore_memory(&mut self) {
         assert_eq!(self.phase, Phase::OutOfMemory);
         self.phase = Phase::Running;
     }
 
-    pub fn give_up(&mut self) {
+    pub(super) fn give_up(&mut self) {
         assert_eq!(self.phase, Phase::Down);
         self.phase = Phase::GivenUp;
     }
 
-    pub fn expect_failed_call(&mut self, is_expected: bool) {
+    pub(crate) fn expect_failed_call(&mut self, is_expected: bool) {
         self.expects_failed_call = is_expected;
     }
 
     /// The disk fails. An earlier failure that lasts longer keeps its cause and its end.
-    pub fn fail_disk(&mut self, cause: Kind, until: Until, now: Instant) {
+    pub(crate) fn fail_disk(&mut self, cause: Kind, until: Until, now: Instant) {
         let longer = self.disk_failure.filter(|earlier| earlier.until > until);
         self.disk_failure = Some(DiskFailure {
             cause: longer.map_or(cause, |earlier| earlier.cause),
@@ -155,21 +155,21 @@ impl NodeState {
         });
     }
 
-    pub fn count_restart(&mut self) {
+    pub(crate) fn count_restart(&mut self) {
         if let Some(failure) = &mut self.disk_failure {
             failure.restarts += 1;
         }
     }
 
     /// The node gets more time to serve.
-    pub fn extend_grace(&mut self, now: Instant) {
+    pub(crate) fn extend_grace(&mut self, now: Instant) {
         if let Some(failure) = &mut self.disk_failure {
             failure.unserved_since = Some(now);
         }
     }
 
     /// The latest process of the node has served clients.
-    pub fn serve(&mut self) {
+    pub(super) fn serve(&mut self) {
         let Some(failure) = &mut self.disk_failure else { return };
         failure.unserved_since = None;
         failure.restarts = 0;

@@ -35,21 +35,21 @@ pub(super) struct Counts {
 }
 
 impl Counts {
-    pub fn start(&mut self, function: Function, time_ns: Range<u64>) -> CountId {
+    pub(super) fn start(&mut self, function: Function, time_ns: Range<u64>) -> CountId {
         self.running.push(self.all.len());
         self.all.push(Count { function, time_ns, ..Count::default() });
         CountId(self.all.len() - 1)
     }
 
-    pub fn stop(&mut self, id: CountId) {
+    pub(super) fn stop(&mut self, id: CountId) {
         self.running.retain(|position| *position != id.0);
     }
 
-    pub fn get(&self, id: CountId) -> Count {
+    pub(super) fn get(&self, id: CountId) -> Count {
         self.all[id.0].clone()
     }
 
-    pub fn invoke(&mut self, function: Function, now_ns: u64) {
+    pub(super) fn invoke(&mut self, function: Function, now_ns: u64) {
         for &position in &self.running {
             let count = &mut self.all[position];
             if count.includes(function, now_ns) && now_ns <= count.time_ns.end {
@@ -58,7 +58,12 @@ impl Counts {
         }
     }
 
-    pub fn complete(&mut self, function: Function, time_ns: Range<u64>, evidence: Evidence<'_>) {
+    pub(super) fn complete(
+        &mut self,
+        function: Function,
+        time_ns: Range<u64>,
+        evidence: Evidence<'_>,
+    ) {
         for &position in &self.running {
             let count = &mut self.all[position];
             if !count.includes(function, time_ns.start) {

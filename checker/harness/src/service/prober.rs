@@ -223,7 +223,7 @@ impl Prober {
     }
 
     /// A write for a client that has to open its session. `key_at`: see [`Prober::next`].
-    pub fn first_write(&self, key_at: &dyn Fn(usize) -> usize) -> Probe {
+    pub(crate) fn first_write(&self, key_at: &dyn Fn(usize) -> usize) -> Probe {
         Probe { function: Function::Writes, key: (self.places > 0).then(|| key_at(0)) }
     }
 

@@ -256,7 +256,7 @@ impl Service {
     }
 
     /// The longest time of an outage with only failures while no fault was active.
-    pub fn calm_length_ns(&self, outage: &Outage) -> u64 {
+    pub(crate) fn calm_length_ns(&self, outage: &Outage) -> u64 {
         let is_calm = |position: &usize| self.periods[*position].active_faults == 0;
         let length_ns = |position: usize| {
             let first = (0..position).rev().take_while(is_calm).last().unwrap_or(position);

@@ -33,14 +33,14 @@ struct Pending {
 }
 
 impl Track {
-    pub fn invoke(&mut self, process: u64, invoked_ns: u64, is_probe: bool) {
+    pub(super) fn invoke(&mut self, process: u64, invoked_ns: u64, is_probe: bool) {
         self.pending.insert(process, Pending { invoked_ns, is_probe });
         self.tried_ns = self.tried_ns.max(Some(invoked_ns));
     }
 
     /// Notes if an attempt on a key comes long after its first failure, and after a success on another key.
     /// `confirmed_ns`: that of all keys.
-    pub fn note_retry(&mut self, confirmed_ns: Option<u64>, now_ns: u64) {
+    pub(crate) fn note_retry(&mut self, confirmed_ns: Option<u64>, now_ns: u64) {
         if self.missed_ns.is_some_and(|missed_ns| {
             Some(missed_ns) < confirmed_ns && missed_ns + OUTAGE_NS_MIN <= now_ns
         }) {
@@ -49,7 +49,7 @@ impl Track {
     }
 
     /// Notes a success, and returns the outage that it ends.
-    pub fn serve(
+    pub(super) fn serve(
         &mut self,
         part: Part,
         process: Option<u64>,
@@ -78,7 +78,7 @@ impl Track {
     }
 
     /// Notes the end of an attempt without a success. Without an `error`, only its wait counts.
-    pub fn fail(
+    pub(super) fn fail(
         &mut self,
         part: Part,
         process: u64,
@@ -108,12 +108,12 @@ impl Track {
     }
 
     /// Ends the outage at its last evidence.
-    pub fn abandon(&mut self) -> Option<Outage> {
+    pub(crate) fn abandon(&mut self) -> Option<Outage> {
         self.failed.take().map(Outage::unwatched)
     }
 
     /// The outage that lasts at `now_ns`.
-    pub fn outage(&self, part: Part, now_ns: u64) -> Option<Outage> {
+    pub(super) fn outage(&self, part: Part, now_ns: u64) -> Option<Outage> {
         self.outage_until(part, None, now_ns)
     }
 
@@ -139,25 +139,25 @@ impl Track {
     }
 
     /// The invocation of the first attempt that has failed or is pending.
-    pub fn start_ns(&self) -> Option<u64> {
+    pub(super) fn start_ns(&self) -> Option<u64> {
         let pending = self.pending.values().map(|attempt| attempt.invoked_ns);
         pending.chain(self.failed.as_ref().map(|outage| outage.time_ns.start)).min()
     }
 
     /// The end of the latest failure, unless an attempt is pending.
-    pub fn idle_since_ns(&self) -> Option<u64> {
+    pub(crate) fn idle_since_ns(&self) -> Option<u64> {
         if self.pending.is_empty() { Some(self.failed.as_ref()?.failed_ns) } else { None }
     }
 
     /// Notes that a node has not served a probe during the outage, if there is one.
-    pub fn add_tried_node(&mut self, node: Option<u16>) {
+    pub(crate) fn add_tried_node(&mut self, node: Option<u16>) {
         if let Some(outage) = &mut self.failed {
             outage.tried_nodes.insert(node);
         }
     }
 
     /// Whether the latest attempt is pending.
-    pub fn is_waiting(&self) -> bool {
+    pub(super) fn is_waiting(&self) -> bool {
         self.pending.values().any(|attempt| Some(attempt.invoked_ns) == self.tried_ns)
     }
 }

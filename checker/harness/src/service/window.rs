@@ -27,7 +27,7 @@ pub(super) struct Window {
 
 impl Window {
     /// Notes the latency of a served probe.
-    pub fn record(&mut self, function: Function, latency_ns: u64) {
+    pub(super) fn record(&mut self, function: Function, latency_ns: u64) {
         self.latest_ns = latency_ns;
         let Some(latencies_ns) = self.latencies_ns.get_mut(&function) else {
             self.latencies_ns.insert(function, [latency_ns; 2]);
@@ -48,25 +48,25 @@ impl Window {
     }
 
     /// How many probes may wait side by side for replies that are not overdue. At least 1.
-    pub fn size(&self) -> usize {
+    pub(super) fn size(&self) -> usize {
         let closed_probes = if self.has_risen { STEADY_PROBES_MIN } else { 0 };
         SIZE_MAX.min(1 + self.steady_probes.saturating_sub(closed_probes) as usize)
     }
 
     /// Whether the system is slow, and seems to have a queue.
-    pub fn is_congested(&self) -> bool {
+    pub(crate) fn is_congested(&self) -> bool {
         self.has_risen
             && self.steady_probes < STEADY_PROBES_MIN
             && self.latency_ns() >= STALL_NS_MIN
     }
 
     /// The pause after the latest served probe. A congested system gets at least half of its time for the load.
-    pub fn pause_ns(&self) -> u64 {
+    pub(crate) fn pause_ns(&self) -> u64 {
         if self.is_congested() { self.latest_ns } else { 0 }
     }
 
     /// The present latency of the slowest function; 0 before the first success.
-    pub fn latency_ns(&self) -> u64 {
+    pub(super) fn latency_ns(&self) -> u64 {
         self.latencies_ns.values().copied().map(least).max().unwrap_or(0)
     }
 }

@@ -6,7 +6,7 @@ use super::{Function, Hooks, Operation, Workload};
 pub const RUN_COMMAND: &str = "run-command";
 
 /// The workload of a system without a client. No operation is drawn from it.
-pub static COMMANDS: Workload = Workload {
+pub(crate) static COMMANDS: Workload = Workload {
     name: "commands",
     help: "Run the commands of the description",
     functions: &[Function { writes: false, ..Function::write(RUN_COMMAND) }],

@@ -44,7 +44,7 @@ pub(super) struct Deletes {
 
 impl Deletes {
     /// `None` if this client does not delete.
-    pub fn of_client(client: usize) -> Option<Deletes> {
+    pub(crate) fn of_client(client: usize) -> Option<Deletes> {
         if client >= CLIENTS_MAX {
             return None;
         }
@@ -56,7 +56,7 @@ impl Deletes {
     }
 
     /// Returns the next operation of the client, or `None` if it is to use a shared key.
-    pub fn draw(&mut self, is_paused: bool) -> Option<Operation> {
+    pub(super) fn draw(&mut self, is_paused: bool) -> Option<Operation> {
         if let Some(operation) = self.opening.pop() {
             return Some(operation);
         }

@@ -27,13 +27,13 @@ pub(super) struct ProbedKeys {
 
 impl ProbedKeys {
     /// The first keys stay in use.
-    pub const FIXED: ProbedKeys = ProbedKeys {
+    pub(super) const FIXED: ProbedKeys = ProbedKeys {
         at: |place, _, _| place,
         write: |workload, key, draws, _| (workload.final_write)(key, draws.new_value()),
     };
 
     /// Each round has new keys.
-    pub const OF_ROUND: ProbedKeys =
+    pub(crate) const OF_ROUND: ProbedKeys =
         ProbedKeys { at: |place, places, seen| seen.round() * places + place, ..ProbedKeys::FIXED };
 }
 

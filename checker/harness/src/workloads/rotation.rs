@@ -17,17 +17,17 @@ pub(super) struct Rotation {
 
 impl Rotation {
     /// Starts with the first keys, each at the place of its number.
-    pub fn new(places: usize) -> Rotation {
+    pub(super) fn new(places: usize) -> Rotation {
         let uses = (0..places).map(|place| (place, (place, 0))).collect();
         Rotation { keys: (0..places).collect(), uses, unused: places }
     }
 
-    pub fn key_at(&self, place: usize) -> usize {
+    pub(super) fn key_at(&self, place: usize) -> usize {
         self.keys[place]
     }
 
     /// Counts a successful write of `key`, which may have been replaced already.
-    pub fn count_write(&mut self, key: usize) {
+    pub(crate) fn count_write(&mut self, key: usize) {
         let Some((place, writes)) = self.uses.remove(&key) else { return };
         if writes + 1 < WRITES_MAX {
             self.uses.insert(key, (place, writes + 1));

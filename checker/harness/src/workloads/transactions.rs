@@ -36,7 +36,7 @@ pub static APPEND: Workload = Workload {
 };
 
 /// Each read returns a value, or null.
-pub static RW_REGISTER: Workload = Workload {
+pub(crate) static RW_REGISTER: Workload = Workload {
     name: "rw-register",
     help: "Write and read single values, in transactions on several keys",
     functions: &[Function::read(TXN, |txn, value| parse(txn, value, text))],

@@ -24,11 +24,11 @@ use crate::seeds::{assert_golden, digest};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The kinds that the golden files have.
-pub fn pinned_kinds() -> &'static [Kind] {
+pub(crate) fn pinned_kinds() -> &'static [Kind] {
     &kinds::ALL[..17]
 }
 
-pub fn options(count: u16, kinds: &[Kind]) -> Options {
+pub(crate) fn options(count: u16, kinds: &[Kind]) -> Options {
     let nodes = (1..=count).map(NodeId).collect();
     Options {
         kinds: kinds.to_vec(),
@@ -56,7 +56,7 @@ fn votes() -> Vec<u8> {
 }
 
 /// A network of sockets, which stand for nodes, with the proxy between them.
-pub struct Network {
+pub(crate) struct Network {
     pub proxy: Proxy,
     sockets: Vec<(NodeId, UdpSocket)>,
     /// Time after which the nodes send nothing.
@@ -64,7 +64,7 @@ pub struct Network {
 }
 
 impl Network {
-    pub fn of(count: u16, seed: u64) -> Network {
+    pub(crate) fn of(count: u16, seed: u64) -> Network {
         let socket = |id| (NodeId(id), UdpSocket::bind("127.0.0.1:0").expect("a socket"));
         let sockets: Vec<(NodeId, UdpSocket)> = (1..=count).map(socket).collect();
         let address = |socket: &UdpSocket| socket.local_addr().expect("it is bound");
@@ -128,7 +128,7 @@ impl RunClock for VirtualClock<'_> {
 }
 
 /// A cluster that records its faults.
-pub struct Nodes<'a> {
+pub(crate) struct Nodes<'a> {
     network: &'a Network,
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
@@ -152,7 +152,7 @@ pub struct Nodes<'a> {
 }
 
 impl Nodes<'_> {
-    pub fn of(network: &Network, seed: u64) -> Nodes<'_> {
+    pub(crate) fn of(network: &Network, seed: u64) -> Nodes<'_> {
         let mut random = Rng::with_seed(seed);
         let leader = network.sockets[random.usize(0..network.sockets.len())].0;
         Nodes {

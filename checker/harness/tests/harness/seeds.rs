@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 use crate::nemesis::{options, pinned_kinds};
 
 /// Asserts that `found` is the text of the golden file `name`.
-pub fn assert_golden(name: &str, found: &str) {
+pub(crate) fn assert_golden(name: &str, found: &str) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/harness/golden").join(name);
     if std::env::var_os("REWRITE").is_some() {
         std::fs::write(&file, found).expect("the golden file is writable");
@@ -26,7 +26,7 @@ pub fn assert_golden(name: &str, found: &str) {
 }
 
 /// FNV-1a, which is the same in every version of Rust.
-pub fn digest(text: &str) -> String {
+pub(crate) fn digest(text: &str) -> String {
     let add = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     format!("{:08x}", text.bytes().fold(0x811c_9dc5, add))
 }

@@ -56,21 +56,21 @@ impl Default for WatchedFiles {
 }
 
 impl WatchedFiles {
-    pub fn add(&mut self, watched: Watched) {
+    pub(super) fn add(&mut self, watched: Watched) {
         let is_closed = |watched: &Watched| matches!(watched, Watched::ClientErrors(file) if file.strong_count() == 0);
         self.all.retain(|watched| !is_closed(watched));
         self.all.push(watched);
     }
 
-    pub fn measured_at(&self) -> Instant {
+    pub(crate) fn measured_at(&self) -> Instant {
         self.measured_at
     }
 
-    pub fn is_due(&self) -> bool {
+    pub(super) fn is_due(&self) -> bool {
         self.measured_at.elapsed() >= self.interval
     }
 
-    pub fn find_excess(&mut self, budgets: &Budgets) -> Option<Excess> {
+    pub(crate) fn find_excess(&mut self, budgets: &Budgets) -> Option<Excess> {
         self.measured_at = Instant::now();
         let mut client_bytes = 0;
         let excess = self.all.iter().find_map(|watched| match watched {
@@ -100,7 +100,7 @@ impl WatchedFiles {
 
     /// Deletes the data, or cuts the logs, of all nodes: the others are usually close to the limit.
     /// After an error, only the space stays in use.
-    pub fn discard(&self, excess: Excess) {
+    pub(super) fn discard(&self, excess: Excess) {
         for watched in &self.all {
             match (excess, watched) {
                 (Excess::Disk(_), Watched::Data(_, dir)) => {

@@ -33,17 +33,17 @@ pub(super) struct CachedPages(Ranges);
 
 impl CachedPages {
     /// Records a read or a write of `bytes`, which caches the pages that it covers completely.
-    pub fn add(&mut self, bytes: Range<u64>) {
+    pub(super) fn add(&mut self, bytes: Range<u64>) {
         self.0.insert(bytes.start.div_ceil(PAGE)..bytes.end / PAGE);
     }
 
     /// The number after that of the last page.
-    pub fn end(&self) -> u64 {
+    pub(super) fn end(&self) -> u64 {
         self.0.end()
     }
 
     /// Removes and returns the pages to invalidate if the disk refuses `bytes`, the end of a write.
-    pub fn take_stale(&mut self, bytes: Range<u64>) -> Option<Range<u64>> {
+    pub(crate) fn take_stale(&mut self, bytes: Range<u64>) -> Option<Range<u64>> {
         let pages = pages_of(&bytes);
         let last = pages.clone().rfind(|page| self.0.contains(*page))?;
         let stale = pages.start..last + 1;

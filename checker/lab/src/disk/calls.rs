@@ -78,7 +78,7 @@ pub(super) struct Classes {
 }
 
 impl Verb {
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Verb::Write => "write",
             Verb::Sync => "sync",
@@ -92,7 +92,7 @@ impl Verb {
 
 impl Call {
     /// A call that may fail, and tears nothing.
-    pub fn new(verb: Verb, path: &str) -> Call {
+    pub(super) fn new(verb: Verb, path: &str) -> Call {
         Call { verb, path: path.to_string(), may_fail: true, can_tear: false, syncs_growth: false }
     }
 }
@@ -105,14 +105,14 @@ impl std::fmt::Display for Call {
 
 impl Classes {
     /// Notes that a new process uses the disk.
-    pub fn start(&mut self) {
+    pub(super) fn start(&mut self) {
         self.is_starting = true;
         self.previous = None;
         self.removed = None;
     }
 
     /// Counts a call, and returns its class.
-    pub fn count(&mut self, call: &Call) -> String {
+    pub(super) fn count(&mut self, call: &Call) -> String {
         let mut file = pattern(&call.path);
         if self.files.len() < FILES_MAX {
             self.files.insert(file.clone());

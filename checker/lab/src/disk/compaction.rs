@@ -49,17 +49,17 @@ struct Calls {
 
 impl Detector {
     /// Notes that a new process uses the disk.
-    pub fn start(&mut self) {
+    pub(super) fn start(&mut self) {
         self.last_old_inode = None;
         self.written.clear();
     }
 
-    pub fn end_start(&mut self, files: &Files) {
+    pub(super) fn end_start(&mut self, files: &Files) {
         self.last_old_inode.get_or_insert(files.last_inode());
     }
 
     /// Call it before the access changes the files.
-    pub fn observe(&mut self, access: Access, files: &Files) {
+    pub(super) fn observe(&mut self, access: Access, files: &Files) {
         if self.has_seen_sign || self.last_old_inode.is_none() {
             return;
         }

@@ -82,22 +82,22 @@ pub(super) enum Survivors {
 }
 
 impl Contents {
-    pub fn size(&self) -> u64 {
+    pub(super) fn size(&self) -> u64 {
         self.size
     }
 
     /// Number of pages that the file takes on the disk.
-    pub fn used_pages(&self) -> u64 {
+    pub(crate) fn used_pages(&self) -> u64 {
         self.pages.len() as u64 + self.reserved.count()
     }
 
     /// The number after that of the last page that was written.
-    pub fn pages_end(&self) -> u64 {
+    pub(crate) fn pages_end(&self) -> u64 {
         self.pages.last_key_value().map_or(0, |(page, _)| page + 1)
     }
 
     /// The memory of the contents, with the old pages that a power loss could restore.
-    pub fn memory_bytes(&self) -> u64 {
+    pub(super) fn memory_bytes(&self) -> u64 {
         /// The memory of one entry of a map.
         const ENTRY_BYTES: u64 = 32;
         let old = self.synced.iter().flat_map(|synced| synced.pages.values());
@@ -107,7 +107,7 @@ impl Contents {
     }
 
     /// The memory of the pages that a copy still shares.
-    pub fn shared_bytes(&self, copy: &Contents) -> u64 {
+    pub(crate) fn shared_bytes(&self, copy: &Contents) -> u64 {
         let is_shared = |(number, page): &(&u64, &Page)| {
             copy.pages.get(number).is_some_and(|other| Arc::ptr_eq(page, other))
         };
@@ -115,7 +115,7 @@ impl Contents {
     }
 
     /// Hashes what a reader would see.
-    pub fn hash_bytes(&self, hasher: &mut impl std::hash::Hasher) {
+    pub(crate) fn hash_bytes(&self, hasher: &mut impl std::hash::Hasher) {
         hasher.write_u64(self.size);
         for (number, page) in &self.pages {
             hasher.write_u64(*number);
@@ -124,12 +124,12 @@ impl Contents {
     }
 
     /// Whether a power loss could change the contents.
-    pub fn is_unsynced(&self) -> bool {
+    pub(crate) fn is_unsynced(&self) -> bool {
         self.synced.is_some()
     }
 
     /// Whether unsynced changes replace durable data in several sectors, so that a power loss can tear it.
-    pub fn can_tear(&self) -> bool {
+    pub(super) fn can_tear(&self) -> bool {
         let Some(synced) = &self.synced else { return false };
         let durable = synced.pages.range(..synced.kept.div_ceil(PAGE));
         let sectors = durable.flat_map(|(page, old)| {
@@ -143,7 +143,7 @@ impl Contents {
     }
 
     /// Whether the file was both extended and overwritten since its last sync.
-    pub fn is_extended_and_overwritten(&self) -> bool {
+    pub(crate) fn is_extended_and_overwritten(&self) -> bool {
         self.synced.as_ref().is_some_and(|synced| {
             let mut durable = synced.pages.range(..synced.kept.div_ceil(PAGE));
             synced.resized > synced.kept && durable.next().is_some()
@@ -151,13 +151,13 @@ impl Contents {
     }
 
     /// Whether `bytes` includes a page that takes no space yet.
-    pub fn needs_space(&self, bytes: Range<u64>) -> bool {
+    pub(crate) fn needs_space(&self, bytes: Range<u64>) -> bool {
         let is_used = |page| self.pages.contains_key(&page) || self.reserved.contains(page);
         !pages_of(&bytes).all(is_used)
     }
 
     /// Returns `size_bytes` bytes from `offset`, or fewer at the end.
-    pub fn read(&self, offset: u64, size_bytes: usize) -> Vec<u8> {
+    pub(super) fn read(&self, offset: u64, size_bytes: usize) -> Vec<u8> {
         let range = offset..offset + (size_bytes as u64).min(self.size.saturating_sub(offset));
         let mut bytes = Vec::with_capacity((range.end - offset) as usize);
         for page in pages_of(&range) {
@@ -166,7 +166,7 @@ impl Contents {
         bytes
     }
 
-    pub fn write(&mut self, offset: u64, mut bytes: &[u8]) {
+    pub(super) fn write(&mut self, offset: u64, mut bytes: &[u8]) {
         let range = offset..offset + bytes.len() as u64;
         self.prepare_change();
         self.size = self.size.max(range.end);
@@ -178,7 +178,7 @@ impl Contents {
     }
 
     /// Truncates the file, or extends it with zeros.
-    pub fn resize(&mut self, size: u64) {
+    pub(super) fn resize(&mut self, size: u64) {
         let grows = size > self.size;
         let synced = self.prepare_change();
         synced.kept = synced.kept.min(size);
@@ -190,14 +190,14 @@ impl Contents {
     }
 
     /// Reserves space for `bytes`. Changes neither the size nor the contents.
-    pub fn reserve(&mut self, bytes: Range<u64>) {
+    pub(super) fn reserve(&mut self, bytes: Range<u64>) {
         let pages = pages_of(&bytes);
         self.reserved.insert(pages.clone());
         self.pages.range(pages).for_each(|(&page, _)| self.reserved.remove(page..page + 1));
     }
 
     /// Sets `bytes` to zero, and frees the pages that it includes completely. Keeps the size.
-    pub fn punch(&mut self, bytes: Range<u64>) {
+    pub(crate) fn punch(&mut self, bytes: Range<u64>) {
         self.prepare_change();
         let whole = bytes.start.div_ceil(PAGE)..bytes.end / PAGE;
         let used: Vec<u64> = self.pages.range(pages_of(&bytes)).map(|(page, _)| *page).collect();
@@ -211,42 +211,42 @@ impl Contents {
     }
 
     /// Makes all changes durable.
-    pub fn sync(&mut self) {
+    pub(super) fn sync(&mut self) {
         self.synced = None;
     }
 
     /// Whether the size has changed since the last sync.
-    pub fn is_resized(&self) -> bool {
+    pub(crate) fn is_resized(&self) -> bool {
         self.synced
             .as_ref()
             .is_some_and(|synced| synced.kept != self.size || synced.size != self.size)
     }
 
     /// Does what a failed sync does in Linux: the size becomes durable, but the changed pages never do.
-    pub fn drop_unsynced(&mut self) {
+    pub(crate) fn drop_unsynced(&mut self) {
         let Some(mut synced) = self.synced.take() else { return };
         synced.apply_sizes();
         self.dropped
             .extend(synced.pages.into_iter().filter(|(page, _)| self.pages.contains_key(page)));
     }
 
-    pub fn has_dropped_data(&self) -> bool {
+    pub(crate) fn has_dropped_data(&self) -> bool {
         !self.dropped.is_empty()
     }
 
     /// Replaces the pages whose sync has failed by what the disk has.
-    pub fn evict(&mut self) {
+    pub(super) fn evict(&mut self) {
         for (page, old) in std::mem::take(&mut self.dropped) {
             self.pages.insert(page, old.unwrap_or_else(|| Arc::new(ZEROS)));
         }
     }
 
-    pub fn has_bytes_of(&self, other: &Contents) -> bool {
+    pub(crate) fn has_bytes_of(&self, other: &Contents) -> bool {
         self.size == other.size && self.pages == other.pages
     }
 
     /// Draws the position of a byte that is not zero.
-    pub fn draw_byte(&self, random: &mut Rng) -> Option<u64> {
+    pub(crate) fn draw_byte(&self, random: &mut Rng) -> Option<u64> {
         let used = Vec::from_iter(self.pages.iter().filter(|(_, bytes)| ***bytes != ZEROS));
         let (page, bytes) = random.choice(used)?;
         let places = Vec::from_iter((0..PAGE).filter(|at| bytes[*at as usize] != 0));
@@ -254,7 +254,7 @@ impl Contents {
     }
 
     /// The sectors that differ from those of `newer`, as ranges of bytes within both sizes.
-    pub fn differences(&self, newer: &Contents) -> Vec<Range<u64>> {
+    pub(super) fn differences(&self, newer: &Contents) -> Vec<Range<u64>> {
         let (size, mut found) = (self.size.min(newer.size), Vec::<Range<u64>>::new());
         for page in newer.synced.iter().flat_map(|synced| synced.pages.keys().copied()) {
             for bytes in (page * PAGE / SECTOR..(page + 1) * PAGE / SECTOR).map(bytes_of) {
@@ -273,17 +273,17 @@ impl Contents {
     }
 
     /// The size at the last sync.
-    pub fn synced_size(&self) -> u64 {
+    pub(crate) fn synced_size(&self) -> u64 {
         self.synced.as_ref().map_or(self.size, |synced| synced.size)
     }
 
     /// The position from which all bytes were appended since the last sync.
-    pub fn appended_from(&self) -> u64 {
+    pub(crate) fn appended_from(&self) -> u64 {
         self.synced.as_ref().map_or(self.size, |synced| synced.resized)
     }
 
     /// Writes the contents to an empty file of this machine.
-    pub fn copy_to(&self, copy: &File) -> io::Result<()> {
+    pub(super) fn copy_to(&self, copy: &File) -> io::Result<()> {
         for (page, bytes) in &self.pages {
             copy.write_all_at(&bytes[..], page * PAGE)?;
         }
@@ -291,7 +291,7 @@ impl Contents {
     }
 
     /// Undoes the changes since the last sync, except `survivors`.
-    pub fn lose_power(&mut self, survivors: Survivors, random: &mut Rng) {
+    pub(super) fn lose_power(&mut self, survivors: Survivors, random: &mut Rng) {
         self.kept_sectors = Vec::new();
         let Some(mut synced) = self.synced.take() else { return };
         if survivors == Survivors::All {
@@ -328,7 +328,7 @@ impl Contents {
     }
 
     /// The unsynced bytes that the latest power loss has kept, if it has lost others.
-    pub fn kept_bytes(&self) -> Vec<Range<u64>> {
+    pub(crate) fn kept_bytes(&self) -> Vec<Range<u64>> {
         let sectors = self.kept_sectors.iter().map(|sector| bytes_of(*sector));
         sectors.map(|bytes| bytes.start..bytes.end.min(self.size)).collect()
     }

@@ -186,7 +186,7 @@ impl State {
 
 impl Watcher {
     /// Notes that the process of the node has ended.
-    pub fn end_process(&mut self) {
+    pub(crate) fn end_process(&mut self) {
         self.has_process = false;
         self.has_stopped = false;
     }

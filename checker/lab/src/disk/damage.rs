@@ -17,7 +17,7 @@ pub(super) struct Damage {
 
 impl Damage {
     /// Flips a bit of a file, or cuts off its end. All other changes become durable, as after a long stop.
-    pub fn inflict(files: &mut Files, random: &mut Rng) -> Option<Damage> {
+    pub(crate) fn inflict(files: &mut Files, random: &mut Rng) -> Option<Damage> {
         files.evict();
         files.sync_all();
         let paths = files.paths().into_iter().filter(|(_, it)| it.kind() == FileType::RegularFile);
@@ -40,7 +40,7 @@ impl Damage {
     }
 
     /// Returns the path of the file, unless it has changed since.
-    pub fn undo(self, files: &mut Files) -> Option<String> {
+    pub(super) fn undo(self, files: &mut Files) -> Option<String> {
         let file = files.inode_mut(self.inode).ok().filter(|file| file.links > 0)?;
         file.contents.has_bytes_of(&self.after).then(|| file.contents = self.before)?;
         Some(files.path(self.inode))

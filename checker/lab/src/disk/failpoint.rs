@@ -62,7 +62,7 @@ pub struct Caught {
 
 impl Failpoint {
     /// Whether the failpoint catches a call of this class. `has_work`: whether it is a sync of unsynced changes.
-    pub fn catches(&mut self, class: &str, has_work: bool) -> bool {
+    pub(super) fn catches(&mut self, class: &str, has_work: bool) -> bool {
         let catches = match &mut self.wanted {
             Wanted::Sync => has_work,
             // The stored runs of earlier releases name classes without their further context.

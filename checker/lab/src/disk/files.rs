@@ -79,12 +79,12 @@ impl Inode {
         Inode { number, mode, modified: now, accessed: now, ..Inode::default() }
     }
 
-    pub fn kind(&self) -> FileType {
+    pub(super) fn kind(&self) -> FileType {
         FileType::from_raw_mode(self.mode)
     }
 
     /// Returns the contents for a change, and updates the time.
-    pub fn change(&mut self) -> &mut Contents {
+    pub(super) fn change(&mut self) -> &mut Contents {
         self.modified = now();
         &mut self.contents
     }
@@ -92,7 +92,7 @@ impl Inode {
 
 impl Files {
     /// Creates a disk with an empty root directory.
-    pub fn new() -> Files {
+    pub(super) fn new() -> Files {
         let root =
             Inode { links: 1, ..Inode::new(ROOT, FileType::Directory.as_raw_mode() | 0o700) };
         let (inodes, names) = (BTreeMap::from([(ROOT, root)]), BTreeMap::new());
@@ -107,18 +107,18 @@ impl Files {
     }
 
     /// Returns an empty disk with the same rules.
-    pub fn emptied(&self) -> Files {
+    pub(super) fn emptied(&self) -> Files {
         Files { rules: self.rules, ..Files::new() }
     }
 
     /// The latest path of a file, for messages.
-    pub fn path(&self, inode: u64) -> String {
+    pub(super) fn path(&self, inode: u64) -> String {
         let name = self.inodes.get(&inode).and_then(|found| found.name.as_ref());
         name.map_or(String::from(if inode == ROOT { "." } else { "?" }), |name| self.path_of(name))
     }
 
     /// The path of a name, for messages.
-    pub fn path_of(&self, name: &Name) -> String {
+    pub(crate) fn path_of(&self, name: &Name) -> String {
         let above = |name: &&Name| self.inodes.get(&name.0)?.name.as_ref();
         // Removed directories may name each other.
         let names = std::iter::successors(Some(name), above).take(32);
@@ -129,27 +129,27 @@ impl Files {
     }
 
     /// The highest inode number so far.
-    pub fn last_inode(&self) -> u64 {
+    pub(crate) fn last_inode(&self) -> u64 {
         self.last
     }
 
     /// Returns an inode for reading.
-    pub fn inode(&self, inode: u64) -> Result<&Inode, Errno> {
+    pub(super) fn inode(&self, inode: u64) -> Result<&Inode, Errno> {
         self.inodes.get(&inode).ok_or(Errno::STALE)
     }
 
     /// Returns an inode for writing.
-    pub fn inode_mut(&mut self, inode: u64) -> Result<&mut Inode, Errno> {
+    pub(crate) fn inode_mut(&mut self, inode: u64) -> Result<&mut Inode, Errno> {
         self.inodes.get_mut(&inode).ok_or(Errno::STALE)
     }
 
     /// Returns the inode of a name.
-    pub fn find(&self, name: &Name) -> Result<u64, Errno> {
+    pub(super) fn find(&self, name: &Name) -> Result<u64, Errno> {
         self.names.get(&key(name)).copied().ok_or(Errno::NOENT)
     }
 
     /// Returns the entries of a directory after the position `after`, including `.` and `..`.
-    pub fn list_after(&self, directory: u64, after: u64) -> impl Iterator<Item = Entry<'_>> {
+    pub(crate) fn list_after(&self, directory: u64, after: u64) -> impl Iterator<Item = Entry<'_>> {
         let parent = self.inode(directory).ok().and_then(|found| found.parent);
         let dots = [
             Entry { position: 1, name: b".", inode: directory },
@@ -162,12 +162,12 @@ impl Files {
     }
 
     /// Returns the entries of a directory, without `.` and `..`.
-    pub fn list(&self, directory: u64) -> impl Iterator<Item = Entry<'_>> {
+    pub(super) fn list(&self, directory: u64) -> impl Iterator<Item = Entry<'_>> {
         self.list_after(directory, 2)
     }
 
     /// Returns the path and the inode of everything on the disk, each directory before its entries.
-    pub fn paths(&self) -> Vec<(PathBuf, &Inode)> {
+    pub(super) fn paths(&self) -> Vec<(PathBuf, &Inode)> {
         let (mut paths, mut directories) = (Vec::new(), vec![(PathBuf::new(), ROOT)]);
         while let Some((above, directory)) = directories.pop() {
             for Entry { name, inode, .. } in self.list(directory) {
@@ -182,13 +182,13 @@ impl Files {
     }
 
     /// Returns the numbers of pages and of inodes in use.
-    pub fn usage(&self) -> (u64, u64) {
+    pub(super) fn usage(&self) -> (u64, u64) {
         let pages = self.inodes.values().map(|inode| inode.contents.used_pages()).sum();
         (pages, self.inodes.len() as u64)
     }
 
     /// The memory of all files, including deleted ones that are open or that a power loss could restore.
-    pub fn memory_bytes(&self) -> u64 {
+    pub(super) fn memory_bytes(&self) -> u64 {
         let of = |inode: &Inode| {
             FILE_BYTES * u64::from(inode.links.max(1)) + inode.contents.memory_bytes()
         };
@@ -196,7 +196,7 @@ impl Files {
     }
 
     /// The memory of the pages that a copy still shares.
-    pub fn shared_bytes(&self, copy: &Files) -> u64 {
+    pub(crate) fn shared_bytes(&self, copy: &Files) -> u64 {
         let of = |inode: &Inode| {
             Some(inode.contents.shared_bytes(&copy.inodes.get(&inode.number)?.contents))
         };
@@ -205,7 +205,7 @@ impl Files {
 
     /// Creates a file, directory or symbolic link without a name, and returns its inode number.
     /// `contents`: the target of a symbolic link, otherwise empty; as durable as the name.
-    pub fn create(&mut self, mode: u32, contents: &[u8]) -> u64 {
+    pub(super) fn create(&mut self, mode: u32, contents: &[u8]) -> u64 {
         self.last += 1;
         let mut inode = Inode::new(self.last, mode);
         inode.contents.write(0, contents);
@@ -216,7 +216,7 @@ impl Files {
 
     /// Makes each name refer to its inode, or removes the name if that is `None`. A power loss undoes
     /// all of these changes, or none.
-    pub fn rename(&mut self, names: impl IntoIterator<Item = (Name, Option<u64>)>) {
+    pub(super) fn rename(&mut self, names: impl IntoIterator<Item = (Name, Option<u64>)>) {
         let mut step = Step { changes: Vec::new(), moves_directory: false, is_committed: false };
         for (name, new) in names {
             let change = Change { old: self.replace(&name, new), name, new };
@@ -266,7 +266,7 @@ impl Files {
     }
 
     /// Adds one reference of the kernel to `inode`.
-    pub fn hold(&mut self, inode: u64) {
+    pub(super) fn hold(&mut self, inode: u64) {
         if let Some(inode) = self.inodes.get_mut(&inode) {
             inode.held += 1;
         }
@@ -274,7 +274,7 @@ impl Files {
 
     /// Removes `count` references to `inode`. Deletes the file if it then has neither references
     /// nor names.
-    pub fn release(&mut self, inode: u64, count: u64) {
+    pub(super) fn release(&mut self, inode: u64, count: u64) {
         if let Some(held) = self.inodes.get_mut(&inode) {
             held.held = held.held.saturating_sub(count);
             if held.held == 0 && held.links == 0 {
@@ -284,7 +284,7 @@ impl Files {
     }
 
     /// Forgets the references and the cache of the kernel, which has unmounted the disk.
-    pub fn release_all(&mut self) {
+    pub(crate) fn release_all(&mut self) {
         for inode in self.inodes.values_mut() {
             inode.held = 0;
             inode.cached = CachedPages::default();
@@ -296,7 +296,7 @@ impl Files {
     }
 
     /// Whether the contents of a file, or the entries of a directory, are not durable.
-    pub fn is_unsynced(&self, inode: u64) -> bool {
+    pub(crate) fn is_unsynced(&self, inode: u64) -> bool {
         self.inode(inode).is_ok_and(|found| match found.kind() {
             FileType::Directory => self.journal.changes(inode),
             _ => found.contents.is_unsynced(),
@@ -304,13 +304,13 @@ impl Files {
     }
 
     /// Number of files and of changes of names that are not durable.
-    pub fn unsynced(&self) -> usize {
+    pub(super) fn unsynced(&self) -> usize {
         let files = self.inodes.values().filter(|inode| inode.contents.is_unsynced());
         files.count() + self.journal.len()
     }
 
     /// Makes the contents or the entries of `inode` durable, and its names.
-    pub fn sync(&mut self, inode: u64) -> Result<(), Errno> {
+    pub(super) fn sync(&mut self, inode: u64) -> Result<(), Errno> {
         let synced = self.inode_mut(inode)?;
         let has_names =
             std::mem::take(&mut synced.is_renamed) || synced.kind() == FileType::Directory;
@@ -333,31 +333,31 @@ impl Files {
     }
 
     /// Notes a call that may have extended a file without a write.
-    pub fn note_resize(&mut self, inode: u64) {
+    pub(crate) fn note_resize(&mut self, inode: u64) {
         if self.inodes.get(&inode).is_some_and(|file| file.contents.is_resized()) {
             self.resized.insert(inode);
         }
     }
 
     /// Makes all changes durable.
-    pub fn sync_all(&mut self) {
+    pub(super) fn sync_all(&mut self) {
         self.inodes.values_mut().for_each(|inode| inode.contents.sync());
         let durable = self.journal.take_all();
         self.forget(durable);
     }
 
     /// Whether a sync has failed, and Linux still has its data.
-    pub fn has_dropped_data(&self) -> bool {
+    pub(crate) fn has_dropped_data(&self) -> bool {
         self.inodes.values().any(|inode| inode.contents.has_dropped_data())
     }
 
     /// Forgets the data of failed syncs.
-    pub fn evict(&mut self) {
+    pub(super) fn evict(&mut self) {
         self.inodes.values_mut().for_each(|inode| inode.contents.evict());
     }
 
     /// Copies all files to `to`, an empty directory of this machine.
-    pub fn copy_to(&self, to: &Path) -> io::Result<()> {
+    pub(super) fn copy_to(&self, to: &Path) -> io::Result<()> {
         for (path, inode) in self.paths() {
             let (path, contents) = (to.join(path), &inode.contents);
             match inode.kind() {
@@ -376,7 +376,7 @@ impl Files {
     ///
     /// Half of the time, all unsynced changes of a file are lost, which best reveals a missing sync.
     /// The same holds for names. They never all survive, because that would be only a kill.
-    pub fn lose_power(&mut self, random: &mut Rng) -> Undone {
+    pub(super) fn lose_power(&mut self, random: &mut Rng) -> Undone {
         let (mut undone, steps) = (Undone::default(), self.journal.take_all());
         let dropped = self.inodes.values().filter(|inode| inode.contents.has_dropped_data());
         let dropped = dropped.map(|inode| {

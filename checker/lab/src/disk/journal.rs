@@ -43,41 +43,45 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.steps.len()
     }
 
     /// Whether an entry of `directory` is not durable.
-    pub fn changes(&self, directory: u64) -> bool {
+    pub(super) fn changes(&self, directory: u64) -> bool {
         self.steps.iter().flat_map(|step| &step.changes).any(|change| change.name.0 == directory)
     }
 
     /// The inode of each name that the steps have removed or replaced.
-    pub fn replaced(&self) -> impl Iterator<Item = u64> {
+    pub(super) fn replaced(&self) -> impl Iterator<Item = u64> {
         self.steps.iter().flat_map(|step| &step.changes).filter_map(|change| change.old)
     }
 
     /// Appends a step. Returns the step that this makes durable, if any.
-    pub fn push(&mut self, step: Step) -> Option<Step> {
+    pub(super) fn push(&mut self, step: Step) -> Option<Step> {
         self.steps.push_back(step);
         (self.steps.len() > STEPS_MAX).then(|| self.steps.pop_front())?
     }
 
     /// Notes a sync with which ext4 would have written its whole journal.
-    pub fn commit(&mut self) {
+    pub(super) fn commit(&mut self) {
         let new = self.steps.iter_mut().rev().take_while(|step| !step.is_committed);
         new.for_each(|step| step.is_committed = true);
     }
 
     /// Removes and returns all steps, oldest first.
-    pub fn take_all(&mut self) -> Vec<Step> {
+    pub(super) fn take_all(&mut self) -> Vec<Step> {
         mem::take(&mut self.steps).into()
     }
 
     /// Removes and returns the steps that a sync of `synced` makes durable: those of its names and of
     /// its entries, and the earlier ones on which they depend. `parent`: returns the directory above a
     /// directory, and `None` for the root and for files.
-    pub fn take_synced(&mut self, synced: u64, parent: impl Fn(u64) -> Option<u64>) -> Vec<Step> {
+    pub(crate) fn take_synced(
+        &mut self,
+        synced: u64,
+        parent: impl Fn(u64) -> Option<u64>,
+    ) -> Vec<Step> {
         let path = |inode| std::iter::successors(Some(inode), |inode| parent(*inode));
         let mut inodes: BTreeSet<u64> = path(synced).collect();
         let (mut names, mut needs_all, mut taken) = (BTreeSet::new(), false, Vec::new());
@@ -104,7 +108,7 @@ impl Journal {
 
 impl Change {
     /// The inodes that lose or get the name.
-    pub fn inodes(&self) -> impl Iterator<Item = u64> {
+    pub(super) fn inodes(&self) -> impl Iterator<Item = u64> {
         self.old.into_iter().chain(self.new)
     }
 }

@@ -337,11 +337,6 @@ impl Disk {
     }
 }
 
-/// Whether this user may mount disks, provided that a sandbox works.
-pub fn is_supported() -> bool {
-    File::options().read(true).write(true).open(DEVICE).is_ok()
-}
-
 /// Waits until a program is about to sync its writes on one of `disks`, and stops that disk before
 /// the sync. This is the worst moment to lose power: programs that do not wait for a sync have
 /// already reported these writes as successful. Returns after `timeout` if no program syncs.

@@ -50,36 +50,36 @@ const VALID_S: u64 = u32::MAX as u64;
 const SETS_SIZE: u32 = 1 << 3;
 
 mod kind {
-    pub const LOOKUP: u32 = 1;
-    pub const FORGET: u32 = 2;
-    pub const GETATTR: u32 = 3;
-    pub const SETATTR: u32 = 4;
-    pub const READLINK: u32 = 5;
-    pub const SYMLINK: u32 = 6;
-    pub const MKNOD: u32 = 8;
-    pub const MKDIR: u32 = 9;
-    pub const UNLINK: u32 = 10;
-    pub const RMDIR: u32 = 11;
-    pub const RENAME: u32 = 12;
-    pub const LINK: u32 = 13;
-    pub const READ: u32 = 15;
-    pub const WRITE: u32 = 16;
-    pub const STATFS: u32 = 17;
-    pub const FSYNC: u32 = 20;
-    pub const INIT: u32 = 26;
-    pub const READDIR: u32 = 28;
-    pub const FSYNCDIR: u32 = 30;
-    pub const INTERRUPT: u32 = 36;
-    pub const BATCH_FORGET: u32 = 42;
-    pub const FALLOCATE: u32 = 43;
-    pub const RENAME2: u32 = 45;
-    pub const LSEEK: u32 = 46;
-    pub const TMPFILE: u32 = 51;
+    pub(crate) const LOOKUP: u32 = 1;
+    pub(super) const FORGET: u32 = 2;
+    pub(crate) const GETATTR: u32 = 3;
+    pub(crate) const SETATTR: u32 = 4;
+    pub(crate) const READLINK: u32 = 5;
+    pub(crate) const SYMLINK: u32 = 6;
+    pub(crate) const MKNOD: u32 = 8;
+    pub(crate) const MKDIR: u32 = 9;
+    pub(crate) const UNLINK: u32 = 10;
+    pub(crate) const RMDIR: u32 = 11;
+    pub(crate) const RENAME: u32 = 12;
+    pub(super) const LINK: u32 = 13;
+    pub(super) const READ: u32 = 15;
+    pub(super) const WRITE: u32 = 16;
+    pub(crate) const STATFS: u32 = 17;
+    pub(crate) const FSYNC: u32 = 20;
+    pub(crate) const INIT: u32 = 26;
+    pub(crate) const READDIR: u32 = 28;
+    pub(crate) const FSYNCDIR: u32 = 30;
+    pub(crate) const INTERRUPT: u32 = 36;
+    pub(crate) const BATCH_FORGET: u32 = 42;
+    pub(crate) const FALLOCATE: u32 = 43;
+    pub(crate) const RENAME2: u32 = 45;
+    pub(crate) const LSEEK: u32 = 46;
+    pub(crate) const TMPFILE: u32 = 51;
 }
 
 impl<'a> Request<'a> {
     /// Waits for the next request. Fails if the file system is no longer mounted.
-    pub fn receive(device: &File, buffer: &'a mut [u8]) -> io::Result<Request<'a>> {
+    pub(super) fn receive(device: &File, buffer: &'a mut [u8]) -> io::Result<Request<'a>> {
         let size_bytes = loop {
             match guest::read_freely(device.as_fd(), buffer) {
                 // The program that made the request was killed.
@@ -98,7 +98,7 @@ impl<'a> Request<'a> {
     }
 
     /// Whether the request syncs a file or a directory.
-    pub fn is_sync(&self) -> bool {
+    pub(super) fn is_sync(&self) -> bool {
         matches!(self.kind, kind::FSYNC | kind::FSYNCDIR)
     }
 
@@ -111,7 +111,7 @@ impl<'a> Request<'a> {
     }
 
     /// The positions of the bytes of a read or a write; `None` for other requests.
-    pub fn range(&self) -> Option<Range<u64>> {
+    pub(super) fn range(&self) -> Option<Range<u64>> {
         if !matches!(self.kind, kind::READ | kind::WRITE) || self.is_write_back() {
             return None;
         }
@@ -120,7 +120,7 @@ impl<'a> Request<'a> {
     }
 
     /// The positions of the bytes of a write that `reply` refuses, which may be none.
-    pub fn refused(&self, reply: &Result<Vec<u8>, Errno>) -> Range<u64> {
+    pub(super) fn refused(&self, reply: &Result<Vec<u8>, Errno>) -> Range<u64> {
         match (self.kind, self.range(), reply) {
             (kind::WRITE, Some(all), Ok(body)) => all.start + u64::from(u32_at(body, 0))..all.end,
             (kind::WRITE, Some(all), Err(_)) => all,
@@ -129,7 +129,7 @@ impl<'a> Request<'a> {
     }
 
     /// The call of a program behind the request, if it changes the disk or syncs it.
-    pub fn call(&self, files: &Files) -> Option<Call> {
+    pub(super) fn call(&self, files: &Files) -> Option<Call> {
         let Request { kind, inode, body, .. } = *self;
         let named = |at: usize| files.path_of(&(inode, text(body, at).to_vec()));
         let (verb, path) = match kind {
@@ -155,7 +155,7 @@ impl<'a> Request<'a> {
     }
 
     /// What the request does to files, as far as that may show a compaction.
-    pub fn accesses(&self, files: &Files) -> Vec<Access> {
+    pub(super) fn accesses(&self, files: &Files) -> Vec<Access> {
         /// An emptied file may keep a header of this size.
         const HEADER_BYTES_MAX: u64 = 64;
 
@@ -177,12 +177,12 @@ impl<'a> Request<'a> {
     }
 
     /// The bytes of a write; none for other requests.
-    pub fn written(&self) -> &[u8] {
+    pub(super) fn written(&self) -> &[u8] {
         if self.kind == kind::WRITE { &self.body[40..] } else { &[] }
     }
 
     /// The position and the bytes of a write, as far as `reply` accepts them. `None` for other requests.
-    pub fn accepted(&self, reply: &Result<Vec<u8>, Errno>) -> Option<(u64, &[u8])> {
+    pub(super) fn accepted(&self, reply: &Result<Vec<u8>, Errno>) -> Option<(u64, &[u8])> {
         if self.kind != kind::WRITE {
             return None;
         }
@@ -191,7 +191,7 @@ impl<'a> Request<'a> {
     }
 
     /// The positions of the bytes that the request truncates, or sets to zero without a write.
-    pub fn discarded(&self) -> Option<Range<u64>> {
+    pub(super) fn discarded(&self) -> Option<Range<u64>> {
         let body = self.body;
         let zeroing = FallocateFlags::PUNCH_HOLE | FallocateFlags::ZERO_RANGE;
         match self.kind {
@@ -204,7 +204,7 @@ impl<'a> Request<'a> {
     }
 
     /// The old and the new name of a rename; `None` for other requests.
-    pub fn renamed(&self) -> Option<[Name; 2]> {
+    pub(super) fn renamed(&self) -> Option<[Name; 2]> {
         let at = match self.kind {
             kind::RENAME => 8,
             kind::RENAME2 => 16,
@@ -216,19 +216,19 @@ impl<'a> Request<'a> {
     }
 
     /// Applies the first bytes of a write.
-    pub fn write(&self, files: &mut Files, size_bytes: usize) -> Result<Vec<u8>, Errno> {
+    pub(super) fn write(&self, files: &mut Files, size_bytes: usize) -> Result<Vec<u8>, Errno> {
         let file = files.inode_mut(self.inode)?.change();
         file.write(u64_at(self.body, 8), &self.written()[..size_bytes]);
         Ok(u32s(&[size_bytes as u32, 0]))
     }
 
     /// Returns a copy that suffices to reply, and to apply a sync.
-    pub fn without_body(&self) -> Request<'static> {
+    pub(crate) fn without_body(&self) -> Request<'static> {
         Request { kind: self.kind, id: self.id, inode: self.inode, body: &[] }
     }
 
     /// About the most memory that the request adds to the disk.
-    pub fn growth_bytes(&self) -> u64 {
+    pub(crate) fn growth_bytes(&self) -> u64 {
         match self.kind {
             kind::WRITE => self.written().len() as u64 + 2 * PAGE,
             kind::MKNOD | kind::MKDIR | kind::SYMLINK | kind::TMPFILE | kind::LINK => {
@@ -240,7 +240,7 @@ impl<'a> Request<'a> {
     }
 
     /// Whether a full disk gives the request another result.
-    pub fn depends_on_space(&self, files: &Files) -> bool {
+    pub(crate) fn depends_on_space(&self, files: &Files) -> bool {
         let Request { kind, inode, body, .. } = *self;
         let needs_space = |size_bytes| {
             let bytes = u64_at(body, 8)..u64_at(body, 8) + size_bytes;
@@ -258,7 +258,7 @@ impl<'a> Request<'a> {
     }
 
     /// Returns the reply of a full disk to a request that depends on space. A write fills the pages that it has.
-    pub fn without_space(&self, files: &mut Files) -> Result<Vec<u8>, Errno> {
+    pub(crate) fn without_space(&self, files: &mut Files) -> Result<Vec<u8>, Errno> {
         match self.kind {
             kind::STATFS => Ok(space(0, 0)),
             kind::WRITE => {
@@ -272,7 +272,7 @@ impl<'a> Request<'a> {
     }
 
     /// Sends a reply, unless the kernel expects none.
-    pub fn reply(&self, device: &File, result: Result<Vec<u8>, Errno>) {
+    pub(super) fn reply(&self, device: &File, result: Result<Vec<u8>, Errno>) {
         if matches!(self.kind, kind::FORGET | kind::BATCH_FORGET | kind::INTERRUPT) {
             return;
         }
@@ -287,7 +287,7 @@ impl<'a> Request<'a> {
     }
 
     /// Applies the request to the files, and returns the body of the reply.
-    pub fn apply(&self, files: &mut Files) -> Result<Vec<u8>, Errno> {
+    pub(super) fn apply(&self, files: &mut Files) -> Result<Vec<u8>, Errno> {
         let Request { kind, inode, body, .. } = *self;
         let name = |at: usize| (inode, text(body, at).to_vec());
         match kind {

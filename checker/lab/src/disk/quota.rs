@@ -35,17 +35,17 @@ struct Retained {
 }
 
 impl Quota {
-    pub fn new(meter: Meter, node: NodeId) -> Quota {
+    pub(super) fn new(meter: Meter, node: NodeId) -> Quota {
         Quota { meter, node, growth_bytes: 0, images: VecDeque::new() }
     }
 
     /// Whether any disk of the run has exceeded its budget.
-    pub fn is_exceeded(&self) -> bool {
+    pub(super) fn is_exceeded(&self) -> bool {
         self.meter.exceeded().is_some_and(|exceeded| matches!(exceeded.excess, Excess::Disk(_)))
     }
 
     /// Returns whether the files may grow by `size_bytes`.
-    pub fn allows(&mut self, files: &mut Files, size_bytes: u64) -> bool {
+    pub(super) fn allows(&mut self, files: &mut Files, size_bytes: u64) -> bool {
         if size_bytes == 0 {
             return true;
         }
@@ -72,7 +72,7 @@ impl Quota {
     }
 
     /// Counts an image of `files` against the budget, for as long as it exists.
-    pub fn retain(&mut self, image: &Image, files: &Files) {
+    pub(super) fn retain(&mut self, image: &Image, files: &Files) {
         if let Some(previous) = self.images.back_mut()
             && let Some(previous_files) = previous.files.upgrade()
             && let Some(previous_files) = &*lock(&previous_files)

@@ -56,25 +56,30 @@ struct Queue {
 }
 
 impl Queues {
-    pub fn is_limited(&self, link: Link) -> bool {
+    pub(crate) fn is_limited(&self, link: Link) -> bool {
         self.queues.contains_key(&link)
     }
 
     /// The longest time that a packet waits in the queue of a link.
-    pub fn wait_max(&self, link: Link, size_bytes: usize) -> Duration {
+    pub(crate) fn wait_max(&self, link: Link, size_bytes: usize) -> Duration {
         let Some(Queue { bottleneck, .. }) = self.queues.get(&link) else { return Duration::ZERO };
         bottleneck.time_for(u64::from(bottleneck.queue_bytes).saturating_sub(size_bytes as u64))
     }
 
     /// The time until the queue of a link has room for a packet.
-    pub fn time_until_room(&self, link: Link, size_bytes: usize, now: Instant) -> Duration {
+    pub(crate) fn time_until_room(&self, link: Link, size_bytes: usize, now: Instant) -> Duration {
         let Some(queue) = self.queues.get(&link) else { return Duration::ZERO };
         let wait = queue.idle_at.saturating_duration_since(now);
         wait.saturating_sub(self.wait_max(link, size_bytes))
     }
 
     /// Adds a packet to the queue of its link. Returns how long it waits there; `None` if it is dropped.
-    pub fn enqueue(&mut self, link: Link, size_bytes: usize, now: Instant) -> Option<Duration> {
+    pub(super) fn enqueue(
+        &mut self,
+        link: Link,
+        size_bytes: usize,
+        now: Instant,
+    ) -> Option<Duration> {
         if !self.time_until_room(link, size_bytes, now).is_zero() {
             self.affected += 1;
             return None;
@@ -88,7 +93,7 @@ impl Queues {
     }
 
     /// Removes all limits. The packets that wait still leave when they are due.
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.queues.clear();
     }
 }

@@ -50,7 +50,7 @@ pub(super) struct Devices {
 
 impl Devices {
     /// Fails if a device cannot be polled.
-    pub fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Devices> {
+    pub(super) fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Devices> {
         let devices: BTreeMap<Token, (Device, bool)> =
             (WAKER.0 + 1..).map(Token).zip(devices.into_iter().map(|one| (one, true))).collect();
         for (token, (device, _)) in &devices {

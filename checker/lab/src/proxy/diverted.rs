@@ -57,7 +57,7 @@ struct Segment {
 }
 
 impl Diverted {
-    pub fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Diverted> {
+    pub(super) fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Diverted> {
         let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
         let (sender, packets) =
             socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, flags, None)?;

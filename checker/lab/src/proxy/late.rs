@@ -77,7 +77,7 @@ pub(super) struct LateMessages<M> {
 }
 
 impl<M> LateMessages<M> {
-    pub fn new(random: Rng) -> LateMessages<M> {
+    pub(super) fn new(random: Rng) -> LateMessages<M> {
         LateMessages {
             settings: [None, None],
             affected: [0; 2],
@@ -89,18 +89,18 @@ impl<M> LateMessages<M> {
         }
     }
 
-    pub fn is_active(&self) -> bool {
+    pub(super) fn is_active(&self) -> bool {
         self.settings.iter().any(Option::is_some)
     }
 
     /// See [`Proxy::start_lateness`](super::Proxy::start_lateness).
-    pub fn start(&mut self, late: Late, lateness: Lateness, only: Option<Vec<u32>>) {
+    pub(super) fn start(&mut self, late: Late, lateness: Lateness, only: Option<Vec<u32>>) {
         self.settings[late as usize] = Some(Setting { lateness, only, number: self.drawn.len() });
         self.drawn.push(0);
     }
 
     /// When nothing is late any more, all messages are released.
-    pub fn end(&mut self, late: Late) {
+    pub(super) fn end(&mut self, late: Late) {
         self.settings[late as usize] = None;
         if !self.is_active() {
             self.released
@@ -109,12 +109,12 @@ impl<M> LateMessages<M> {
     }
 
     /// Number of messages that were delayed or copied so far.
-    pub fn affected(&self, late: Late) -> u64 {
+    pub(super) fn affected(&self, late: Late) -> u64 {
         self.affected[late as usize]
     }
 
     /// Draws when a message or its copy arrives. `None`: the message has no delay, or no copy.
-    pub fn draw(&mut self, late: Late, message: Message) -> Option<Arrival> {
+    pub(super) fn draw(&mut self, late: Late, message: Message) -> Option<Arrival> {
         let Setting { lateness, only, number } = self.settings[late as usize].as_ref()?;
         if late == Late::Copy && message.is_of_stream {
             return None;
@@ -151,19 +151,19 @@ impl<M> LateMessages<M> {
         Some(arrival)
     }
 
-    pub fn await_fault(&mut self, message: Message, packet: M) {
+    pub(crate) fn await_fault(&mut self, message: Message, packet: M) {
         self.awaiting.push((message, packet));
     }
 
     /// Releases all packets of streams, and makes no further one late before the next fault.
-    pub fn release_streams(&mut self) {
+    pub(super) fn release_streams(&mut self) {
         self.are_streams_released = true;
         let of_streams = self.awaiting.extract_if(.., |(message, _)| message.is_of_stream);
         self.released.extend(of_streams.map(|(_, packet)| (Duration::ZERO, packet)));
     }
 
     /// Releases some of the messages that wait for a fault.
-    pub fn release_some(&mut self) {
+    pub(crate) fn release_some(&mut self) {
         self.are_streams_released = false;
         let Some(setting) = self.settings.iter().flatten().next() else { return };
         let release_ms = setting.lateness.release_ms;
@@ -177,7 +177,7 @@ impl<M> LateMessages<M> {
     }
 
     /// Removes and returns the released messages, each with its remaining delay.
-    pub fn take_released(&mut self) -> Vec<(Duration, M)> {
+    pub(crate) fn take_released(&mut self) -> Vec<(Duration, M)> {
         std::mem::take(&mut self.released)
     }
 }

@@ -34,7 +34,7 @@ pub struct LinkFaults {
 }
 
 /// Maximum number of datagrams that overtake one that is held back.
-pub const OVERTAKEN_MAX: u64 = 8;
+pub(crate) const OVERTAKEN_MAX: u64 = 8;
 /// Maximum time for which a datagram is held back.
 pub(super) const HELD_MAX: Duration = Duration::from_millis(30);
 
@@ -181,7 +181,7 @@ pub(super) struct Edits {
 
 impl Edits {
     /// The functions for the contents of UDP datagrams, which have no connections.
-    pub const UDP: Edits = Edits { corrupt: flip_or_truncate, reset: |_| false };
+    pub(super) const UDP: Edits = Edits { corrupt: flip_or_truncate, reset: |_| false };
 }
 
 /// Changes one bit, or cuts off the end.
@@ -214,20 +214,20 @@ pub(super) struct LinkState<R> {
 }
 
 impl<R: Copy> LinkState<R> {
-    pub fn new(random: Rng, edits: Edits) -> LinkState<R> {
+    pub(super) fn new(random: Rng, edits: Edits) -> LinkState<R> {
         let (link_faults, counts, losing, held, kept) = Default::default();
         let kept_every = KEPT_EVERY;
         LinkState { link_faults, counts, edits, random, losing, held, kept, kept_every }
     }
 
     /// Sets the faults for the next datagrams. Ends a burst of losses.
-    pub fn set(&mut self, link_faults: LinkFaults) {
+    pub(super) fn set(&mut self, link_faults: LinkFaults) {
         (self.link_faults, self.losing) = (link_faults, 0);
     }
 
     /// Returns whether the caller can forward the next datagram at once and unchanged, because
     /// there are no faults. If so, counts it as received.
-    pub fn pass(&mut self, route: R, datagram: &[u8]) -> bool {
+    pub(super) fn pass(&mut self, route: R, datagram: &[u8]) -> bool {
         let is_clear = self.link_faults == LinkFaults::NONE && self.held.is_empty();
         if is_clear {
             self.counts.received += 1;
@@ -238,7 +238,7 @@ impl<R: Copy> LinkState<R> {
 
     /// Applies the faults to the next datagram. Call it if [`LinkState::pass`] returned `false`.
     /// Adds the datagrams to send to `deliveries`, also those that were held back until now.
-    pub fn take(&mut self, route: R, datagram: &[u8], deliveries: &mut Vec<Delivery<R>>) {
+    pub(super) fn take(&mut self, route: R, datagram: &[u8], deliveries: &mut Vec<Delivery<R>>) {
         self.counts.received += 1;
         let number = self.counts.received;
         if self.link_faults.cut {
@@ -274,7 +274,7 @@ impl<R: Copy> LinkState<R> {
     }
 
     /// Returns the datagram `number`, which was held back; `None` if it was already sent.
-    pub fn release(&mut self, number: u64) -> Option<Datagram<R>> {
+    pub(super) fn release(&mut self, number: u64) -> Option<Datagram<R>> {
         let at = self.held.iter().position(|(held, _, _)| *held == number)?;
         Some(self.held.remove(at).2)
     }

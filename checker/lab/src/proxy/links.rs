@@ -35,7 +35,7 @@ pub(super) struct Links {
 
 impl Links {
     /// Links every endpoint with every node in both directions. Clients have no links to clients.
-    pub fn new(ends: &[Endpoint], seed: u64, edits: Edits) -> Links {
+    pub(super) fn new(ends: &[Endpoint], seed: u64, edits: Edits) -> Links {
         let is_node = |end: Endpoint| matches!(end, Endpoint::Node(_));
         let pairs = ends.iter().flat_map(|from| ends.iter().map(|to| (*from, *to)));
         let pairs = pairs.filter(|(from, to)| from != to && (is_node(*from) || is_node(*to)));
@@ -56,11 +56,11 @@ impl Links {
         }
     }
 
-    pub fn links(&self) -> impl Iterator<Item = Link> {
+    pub(super) fn links(&self) -> impl Iterator<Item = Link> {
         self.states.keys().copied()
     }
 
-    pub fn set(&mut self, link: Link, link_faults: LinkFaults) {
+    pub(super) fn set(&mut self, link: Link, link_faults: LinkFaults) {
         let changes_cut = link_faults.cut != self.link_faults(link).cut;
         self.state(link).set(link_faults);
         if link_faults != LinkFaults::NONE {
@@ -71,7 +71,7 @@ impl Links {
         }
     }
 
-    pub fn set_vote_trigger(&mut self, vote_trigger: VoteTrigger) {
+    pub(super) fn set_vote_trigger(&mut self, vote_trigger: VoteTrigger) {
         self.vote_trigger = Some(vote_trigger);
         for link in self.links().collect::<Vec<Link>>() {
             self.divert(link);
@@ -79,24 +79,24 @@ impl Links {
     }
 
     /// Diverts the links that [`Peers`] needs.
-    pub fn divert_peers(&mut self) {
+    pub(crate) fn divert_peers(&mut self) {
         for link in Vec::from_iter(self.links().filter(|link| self.peers.needs(*link))) {
             self.divert(link);
         }
     }
 
-    pub fn state(&mut self, link: Link) -> &mut LinkState<Route> {
+    pub(super) fn state(&mut self, link: Link) -> &mut LinkState<Route> {
         self.states.get_mut(&link).expect("the link exists")
     }
 
-    pub fn divert(&mut self, link: Link) {
+    pub(super) fn divert(&mut self, link: Link) {
         if !self.scheduled.is_empty() && self.diverted.insert(link) {
             guest::divert(self.scheduled[&link.from], self.scheduled[&link.to]);
         }
     }
 
     /// Gives the links without faults back to the scheduler, if they have no packets on their way.
-    pub fn restore(&mut self, is_empty: impl Fn(Link) -> bool) {
+    pub(super) fn restore(&mut self, is_empty: impl Fn(Link) -> bool) {
         let mut diverted = std::mem::take(&mut self.diverted);
         diverted.retain(|link| {
             self.needs_each_packet(*link)
@@ -107,33 +107,33 @@ impl Links {
     }
 
     /// Whether a fault or a trigger acts on the single packets of a link.
-    pub fn needs_each_packet(&self, link: Link) -> bool {
+    pub(crate) fn needs_each_packet(&self, link: Link) -> bool {
         self.vote_trigger.is_some()
             || self.peers.needs(link)
             || self.queues.is_limited(link)
             || self.link_faults(link) != LinkFaults::NONE
     }
 
-    pub fn set_edits(&mut self, edits: Edits) {
+    pub(crate) fn set_edits(&mut self, edits: Edits) {
         self.states.values_mut().for_each(|state| state.edits = edits);
     }
 
-    pub fn link_faults(&self, link: Link) -> LinkFaults {
+    pub(super) fn link_faults(&self, link: Link) -> LinkFaults {
         self.states[&link].link_faults
     }
 
-    pub fn counters(&self) -> BTreeMap<Link, Counts> {
+    pub(super) fn counters(&self) -> BTreeMap<Link, Counts> {
         self.states.iter().map(|(link, state)| (*link, state.counts)).collect()
     }
 
     /// Whether a link is cut by a partition that keeps its packets for later.
-    pub fn is_held_by_cut(&self, link: Link) -> bool {
+    pub(crate) fn is_held_by_cut(&self, link: Link) -> bool {
         self.peers.is_holding(link) && self.link_faults(link).cut
     }
 
     /// Whether the vote trigger waits for this datagram. If so, cuts the opposite link. The caller
     /// must forward the datagram, and then cut `link`.
-    pub fn is_awaited(&mut self, link: Link, bytes: &[u8]) -> bool {
+    pub(super) fn is_awaited(&mut self, link: Link, bytes: &[u8]) -> bool {
         if self.link_faults(link).cut {
             return false;
         }

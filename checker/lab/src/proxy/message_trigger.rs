@@ -19,25 +19,25 @@ pub(super) struct MessageTrigger {
 }
 
 impl MessageTrigger {
-    pub fn new(event: MessageEvent, passing: u16, fires_early: bool) -> MessageTrigger {
+    pub(super) fn new(event: MessageEvent, passing: u16, fires_early: bool) -> MessageTrigger {
         MessageTrigger { event, passing, fires_early, node: None, has_fired: false }
     }
 
     /// The node that has caused the event, if one has.
-    pub fn node(&self) -> Option<NodeId> {
+    pub(super) fn node(&self) -> Option<NodeId> {
         self.node
     }
 
-    pub fn has_fired(&self) -> bool {
+    pub(crate) fn has_fired(&self) -> bool {
         self.has_fired
     }
 
-    pub fn holds(&self, node: NodeId) -> bool {
+    pub(super) fn holds(&self, node: NodeId) -> bool {
         self.has_fired && self.node == Some(node)
     }
 
     /// Sees a message, which may be an `event`. Returns whether it may pass now.
-    pub fn lets_pass(&mut self, from: NodeId, event: Option<MessageEvent>) -> bool {
+    pub(crate) fn lets_pass(&mut self, from: NodeId, event: Option<MessageEvent>) -> bool {
         if self.node.is_none() && event == Some(self.event) {
             self.node = Some(from);
         }

@@ -61,7 +61,7 @@ use devices::Devices;
 use diverted::Diverted;
 pub use link::{Endpoint, Link};
 use link_faults::Edits;
-pub use link_faults::{Counts, LinkFaults, OVERTAKEN_MAX};
+pub use link_faults::{Counts, LinkFaults};
 use links::Links;
 use quorate_scheduler::guest;
 use sockets::Sockets;

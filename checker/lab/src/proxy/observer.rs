@@ -37,7 +37,7 @@ pub(super) struct Observer {
 
 impl Observer {
     /// Returns the votes in a datagram on `link`, in order.
-    pub fn votes(&mut self, link: Link, datagram: &[u8]) -> Vec<Vote> {
+    pub(super) fn votes(&mut self, link: Link, datagram: &[u8]) -> Vec<Vote> {
         let (Endpoint::Node(from), Endpoint::Node(to)) = (link.from, link.to) else {
             return Vec::new();
         };

@@ -35,7 +35,7 @@ pub(super) struct Peers {
 }
 
 impl Peers {
-    pub fn new(random: Rng) -> Peers {
+    pub(super) fn new(random: Rng) -> Peers {
         Peers {
             traffic: None,
             trigger: None,
@@ -50,13 +50,13 @@ impl Peers {
     }
 
     /// Whether the packets of a link must pass through the switch, although the link has no fault.
-    pub fn needs(&self, link: Link) -> bool {
+    pub(super) fn needs(&self, link: Link) -> bool {
         link.nodes().is_some() && (self.traffic.is_some() || self.late.is_active())
     }
 
     /// Sees a packet that enters the switch. Returns it as a message, if it is one between nodes, and
     /// whether the trigger lets it pass.
-    pub fn see(&mut self, link: Link, content: Content) -> (Option<Message>, bool) {
+    pub(super) fn see(&mut self, link: Link, content: Content) -> (Option<Message>, bool) {
         let Some((from, to)) = link.nodes() else { return (None, true) };
         let Content::Message { size_bytes, is_of_stream } = content else { return (None, true) };
 
@@ -77,7 +77,7 @@ impl Peers {
     }
 
     /// Sees a packet that has reached its receiver.
-    pub fn see_delivery(&mut self, link: Link, content: Content) {
+    pub(crate) fn see_delivery(&mut self, link: Link, content: Content) {
         let Some((from, to)) = link.nodes() else { return };
         let Content::Message { size_bytes, .. } = content else { return };
 
@@ -87,16 +87,16 @@ impl Peers {
         }
     }
 
-    pub fn is_holding(&self, link: Link) -> bool {
+    pub(crate) fn is_holding(&self, link: Link) -> bool {
         self.holding.contains(&link)
     }
 
     /// Whether the trigger has fired for the sender of this link.
-    pub fn awaits_nemesis(&self, link: Link) -> bool {
+    pub(crate) fn awaits_nemesis(&self, link: Link) -> bool {
         self.trigger.zip(link.nodes()).is_some_and(|(trigger, (from, _))| trigger.holds(from))
     }
 
-    pub fn heal(&mut self) {
+    pub(super) fn heal(&mut self) {
         self.traffic = None;
         self.trigger = None;
         self.holding.clear();

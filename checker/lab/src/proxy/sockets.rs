@@ -57,7 +57,7 @@ pub(super) struct Sockets {
 }
 
 impl Sockets {
-    pub fn bind(
+    pub(super) fn bind(
         registry: Registry,
         nodes: &[(NodeId, SocketAddr)],
         ends: &[Endpoint],
@@ -84,7 +84,7 @@ impl Sockets {
     }
 
     /// Returns the proxy address at which each endpoint reaches each node.
-    pub fn addresses(&self) -> io::Result<BTreeMap<(Endpoint, NodeId), SocketAddr>> {
+    pub(super) fn addresses(&self) -> io::Result<BTreeMap<(Endpoint, NodeId), SocketAddr>> {
         let address = |token| self.sockets[token].udp.local_addr();
         self.addresses.iter().map(|(route, token)| Ok((*route, address(token)?))).collect()
     }

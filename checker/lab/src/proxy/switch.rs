@@ -137,7 +137,7 @@ impl Switch {
 
     /// Forwards a datagram, now or later, unless the faults of its link drop it. Returns whether it has
     /// become a late message, which is certain to arrive.
-    pub fn forward(
+    pub(super) fn forward(
         &mut self,
         links: &mut Links,
         adapter: &impl Adapter,

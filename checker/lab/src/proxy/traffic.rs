@@ -60,7 +60,7 @@ struct NodeTraffic {
 }
 
 impl Traffic {
-    pub fn new(silence: Duration) -> Traffic {
+    pub(super) fn new(silence: Duration) -> Traffic {
         Traffic {
             silence,
             links: BTreeMap::new(),
@@ -71,7 +71,7 @@ impl Traffic {
     }
 
     /// Records a message that a node sends, even on a cut link. Returns the event that it is, if any.
-    pub fn send(
+    pub(super) fn send(
         &mut self,
         from: NodeId,
         to: NodeId,
@@ -104,7 +104,7 @@ impl Traffic {
     }
 
     /// Records that a message has reached its receiver.
-    pub fn deliver(&mut self, from: NodeId, to: NodeId, now: Instant) {
+    pub(super) fn deliver(&mut self, from: NodeId, to: NodeId, now: Instant) {
         self.links.entry((from, to)).or_default().delivered = Some(now);
         let asked = self.links.get(&(to, from)).and_then(|back| back.sent);
         let is_in_time = self.is_recent(asked, now);
@@ -119,7 +119,7 @@ impl Traffic {
 
     /// Of the nodes that hear from a peer, the one that has lately sent most. That is usually the leader,
     /// and not a former leader that is cut off.
-    pub fn busiest(&self, now: Instant) -> Option<NodeId> {
+    pub(super) fn busiest(&self, now: Instant) -> Option<NodeId> {
         let connected = self.nodes.iter().filter(|(_, node)| self.is_recent(node.received, now));
         let activities = connected.map(|(id, node)| (*id, node.activity_at(now, self.silence)));
         activities.max_by(|one, other| one.1.total_cmp(&other.1)).map(|(id, _)| id)

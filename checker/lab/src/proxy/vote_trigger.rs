@@ -41,12 +41,12 @@ pub(super) struct VoteTrigger {
 
 impl VoteTrigger {
     /// Creates a trigger that waits for `count` promises to the same node, which is not `leader`.
-    pub fn new(leader: NodeId, count: usize) -> VoteTrigger {
+    pub(super) fn new(leader: NodeId, count: usize) -> VoteTrigger {
         VoteTrigger { leader, count, candidate: None, voters: Vec::new(), returned: 0 }
     }
 
     /// Returns the next event, each only once. `None` if there is no new event.
-    pub fn triggered(&mut self) -> Option<Triggered> {
+    pub(super) fn triggered(&mut self) -> Option<Triggered> {
         let is_full = self.voters.len() == self.count;
         let have_accepted = self.voters.iter().all(|(_, _, accepted)| *accepted);
         let triggered = match self.returned {
@@ -63,7 +63,7 @@ impl VoteTrigger {
 
     /// Whether the trigger waits for one of the `votes` in a datagram. If so, the caller must cut `link`
     /// after this datagram.
-    pub fn takes(&mut self, link: Link, votes: Vec<Vote>) -> bool {
+    pub(super) fn takes(&mut self, link: Link, votes: Vec<Vote>) -> bool {
         let (Endpoint::Node(from), Endpoint::Node(to)) = (link.from, link.to) else {
             return false;
         };

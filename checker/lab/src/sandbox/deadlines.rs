@@ -107,18 +107,18 @@ pub(super) fn record_step(init: u32, offset_ms: i64) {
 
 impl Deadlines {
     /// `init`: the id of process 1 of the node.
-    pub fn of(init: u32) -> Deadlines {
+    pub(super) fn of(init: u32) -> Deadlines {
         lock(&STEPS).insert(init, None);
         Deadlines { init, latest: BTreeMap::new(), held: Vec::new(), checked: Instant::now() }
     }
 
     /// The time after which [`Deadlines::end_waits`] must be called; `None` if no call is held.
-    pub fn timeout(&self) -> Option<Duration> {
+    pub(super) fn timeout(&self) -> Option<Duration> {
         (!self.held.is_empty()).then_some(TICK)
     }
 
     /// Holds one of [`WAITS`], or lets Linux execute it if its deadline is in true time.
-    pub fn start_wait(&mut self, call: Call, listener: &Listener) {
+    pub(crate) fn start_wait(&mut self, call: Call, listener: &Listener) {
         match self.hold(call) {
             Some(held) => self.held.push(held),
             None => listener.reply(&call, Reply::Execute),
@@ -126,7 +126,7 @@ impl Deadlines {
     }
 
     /// Replies to the held calls that are over.
-    pub fn end_waits(&mut self, listener: &Listener) {
+    pub(super) fn end_waits(&mut self, listener: &Listener) {
         if self.checked.elapsed() < TICK {
             return;
         }

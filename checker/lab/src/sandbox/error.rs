@@ -11,9 +11,9 @@ pub(super) struct MaskedProc;
 
 impl MaskedProc {
     /// The exit code with which process 1 of a host reports this.
-    pub const EXIT_CODE: u8 = 253;
+    pub(crate) const EXIT_CODE: u8 = 253;
 
-    pub fn is_cause_of(error: &io::Error) -> bool {
+    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|cause| cause.is::<MaskedProc>())
     }
 }

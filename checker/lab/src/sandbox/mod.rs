@@ -352,7 +352,7 @@ impl Host {
 
     /// As [`Host::run`], but kills the command with all its processes after `timeout`, and then
     /// returns `None`.
-    pub fn run_within(
+    pub(crate) fn run_within(
         &self,
         text: &str,
         dir: &Path,

@@ -60,7 +60,7 @@ pub(super) struct Listener(OwnedFd);
 impl Listener {
     /// Installs a filter for the current thread and all processes that it starts, permanently. Call it
     /// after [`enter`](super::enter), which grants the right to do so.
-    pub fn install(rules: &[&Rule]) -> io::Result<Listener> {
+    pub(super) fn install(rules: &[&Rule]) -> io::Result<Listener> {
         let mut program = compile(rules).ok_or(io::ErrorKind::Unsupported)?;
         // Without the second flag, some kernels slow the thread down to protect it from speculation.
         let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
@@ -72,7 +72,7 @@ impl Listener {
 
     /// Waits for the next call, without a limit if `timeout` is `None`.
     #[expect(unsafe_code, reason = "rustix lacks seccomp, and libseccomp is a C library")]
-    pub fn receive(&self, timeout: Option<Duration>) -> Event {
+    pub(super) fn receive(&self, timeout: Option<Duration>) -> Event {
         let timeout = timeout.and_then(|timeout| Timespec::try_from(timeout).ok());
         let mut ready = [PollFd::new(&self.0, PollFlags::IN)];
         // After an error, such as an interruption, nothing is ready.
@@ -95,7 +95,7 @@ impl Listener {
 
     /// Ends the wait of a call. Has no effect if its thread was killed.
     #[expect(unsafe_code, reason = "rustix lacks seccomp, and libseccomp is a C library")]
-    pub fn reply(&self, call: &Call, reply: Reply) {
+    pub(super) fn reply(&self, call: &Call, reply: Reply) {
         let (error, flags) = match reply {
             Reply::Execute => (0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
             Reply::Return(result) => (result.err().map_or(0, |error| -error.raw_os_error()), 0),

@@ -50,20 +50,20 @@ pub(super) struct Supervisor {
 impl Supervisor {
     /// `sets_time`: whether the node may get another time of day. Returns `None` if there is nothing
     /// to answer, or if this machine does not allow it.
-    pub fn new(disk: Option<Mount>, sets_time: bool) -> Option<Supervisor> {
+    pub(super) fn new(disk: Option<Mount>, sets_time: bool) -> Option<Supervisor> {
         let is_needed = disk.is_some() || sets_time;
         (is_needed && check_seccomp().is_ok()).then_some(Supervisor { disk, sets_time })
     }
 
     /// Selects the calls of the current thread and of all processes that it starts.
-    pub fn listen(&self) -> io::Result<Listener> {
+    pub(super) fn listen(&self) -> io::Result<Listener> {
         let syncs = SYNCS.iter().filter(|_| self.disk.is_some());
         let waits = deadlines::WAITS.iter().filter(|_| self.sets_time);
         Listener::install(&syncs.chain(waits).collect::<Vec<&Rule>>())
     }
 
     /// Answers calls in a new thread until the node has ended. `init`: the id of its process 1.
-    pub fn start(self, listener: Listener, init: u32) -> io::Result<()> {
+    pub(super) fn start(self, listener: Listener, init: u32) -> io::Result<()> {
         let deadlines = Deadlines::of(init);
         let thread = thread::Builder::new().name("supervisor".to_owned());
         quorate_scheduler::guest::free_next_thread();

@@ -4,16 +4,16 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use super::End;
 
-pub const FIN: u8 = 1;
-pub const SYN: u8 = 2;
-pub const RESET: u8 = 4;
-pub const ACK: u8 = 16;
+pub(super) const FIN: u8 = 1;
+pub(super) const SYN: u8 = 2;
+pub(super) const RESET: u8 = 4;
+pub(super) const ACK: u8 = 16;
 
 const TCP: u8 = 6;
 /// The size of each of the two headers without options.
 const HEADER_BYTES: u8 = 20;
 
-pub struct Segment {
+pub(super) struct Segment {
     pub sender: End,
     /// The sequence number after its data and its flags.
     pub next_sequence: u32,
@@ -23,7 +23,7 @@ pub struct Segment {
 }
 
 impl Segment {
-    pub fn parse(packet: &[u8]) -> Option<Segment> {
+    pub(super) fn parse(packet: &[u8]) -> Option<Segment> {
         if *packet.get(9)? != TCP {
             return None;
         }
@@ -47,13 +47,13 @@ impl Segment {
         })
     }
 
-    pub fn has(&self, flag: u8) -> bool {
+    pub(super) fn has(&self, flag: u8) -> bool {
         self.flags & flag != 0
     }
 }
 
 /// Returns the packet with which the peer of `receiver` would reset their connection.
-pub fn reset(receiver: End, sequence: u32, acknowledged: u32) -> Vec<u8> {
+pub(super) fn reset(receiver: End, sequence: u32, acknowledged: u32) -> Vec<u8> {
     let hosts = [receiver.peer.ip().octets(), receiver.own.ip().octets()].concat();
     let mut ip = vec![0x45, 0, 0, 2 * HEADER_BYTES, 0, 0, 0, 0, 64, TCP, 0, 0];
     ip.extend(&hosts);

@@ -4,17 +4,17 @@ use crate::clock::{Deadline, NEVER, SECOND};
 use crate::sys::{self, Registers, Tid};
 
 /// A file descriptor of a traced process.
-pub type Fd = i32;
+pub(crate) type Fd = i32;
 
 /// An address in a traced process.
-pub type Address = u64;
+pub(crate) type Address = u64;
 
-pub const NULL: Address = 0;
+pub(crate) const NULL: Address = 0;
 
 const PAGE_BYTES: u64 = 4096;
 
 /// A system call that has not returned yet.
-pub struct Call {
+pub(crate) struct Call {
     pub tid: Tid,
     pub number: i64,
     /// Its arguments without types: see [`Call::arguments`].
@@ -34,7 +34,7 @@ pub struct Call {
 
 /// How far a call has got.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Progress {
+pub(crate) enum Progress {
     None,
     /// It has moved this many bytes or messages, and Linux would continue.
     Transferred(u64),
@@ -48,18 +48,18 @@ pub enum Progress {
 
 /// The structure in which a call takes or returns a time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum TimeFormat {
+pub(crate) enum TimeFormat {
     Timespec,
     Timeval,
 }
 
 /// A type that fits into a register.
-pub trait Argument {
+pub(crate) trait Argument {
     fn from_register(value: u64) -> Self;
 }
 
 /// A tuple with the types of the first arguments of a call.
-pub trait Arguments {
+pub(crate) trait Arguments {
     fn from_registers(values: [u64; 6]) -> Self;
 }
 
@@ -92,7 +92,7 @@ arguments!(A 0, B 1, C 2, D 3, E 4);
 arguments!(A 0, B 1, C 2, D 3, E 4, F 5);
 
 impl Call {
-    pub fn new(tid: Tid, registers: Registers) -> Call {
+    pub(crate) fn new(tid: Tid, registers: Registers) -> Call {
         let Registers { rdi, rsi, rdx, r10, r8, r9, orig_rax, .. } = registers;
         Call {
             tid,
@@ -108,46 +108,46 @@ impl Call {
     }
 
     /// Its first arguments, as in `let (fd, buffer): (Fd, Address) = call.arguments()`.
-    pub fn arguments<T: Arguments>(&self) -> T {
+    pub(crate) fn arguments<T: Arguments>(&self) -> T {
         T::from_registers(self.raw)
     }
 
     /// Its first argument as a file descriptor.
-    pub fn fd(&self) -> Fd {
+    pub(crate) fn fd(&self) -> Fd {
         self.raw[0] as Fd
     }
 
     /// Its arguments, with another value at one position.
-    pub fn with(&self, position: usize, value: u64) -> [u64; 6] {
+    pub(crate) fn with(&self, position: usize, value: u64) -> [u64; 6] {
         let mut arguments = self.raw;
         arguments[position] = value;
         arguments
     }
 
     /// Number of bytes or messages that it has moved so far.
-    pub fn transferred(&self) -> u64 {
+    pub(crate) fn transferred(&self) -> u64 {
         if let Progress::Transferred(count) = self.progress { count } else { 0 }
     }
 
     /// `None` if the memory is not readable, here and in the following functions.
-    pub fn read_bytes(&self, address: Address, count: usize) -> Option<Vec<u8>> {
+    pub(crate) fn read_bytes(&self, address: Address, count: usize) -> Option<Vec<u8>> {
         let mut bytes = vec![0; count];
         (count == 0 || sys::read(self.tid, address, &mut bytes)).then_some(bytes)
     }
 
-    pub fn read_words<const N: usize>(&self, address: Address) -> Option<[u64; N]> {
+    pub(crate) fn read_words<const N: usize>(&self, address: Address) -> Option<[u64; N]> {
         let mut bytes = [[0; 8]; N];
         sys::read(self.tid, address, bytes.as_flattened_mut())
             .then(|| bytes.map(u64::from_le_bytes))
     }
 
-    pub fn read_int(&self, address: Address) -> Option<i32> {
+    pub(crate) fn read_int(&self, address: Address) -> Option<i32> {
         let mut bytes = [0; 4];
         sys::read(self.tid, address, &mut bytes).then_some(i32::from_le_bytes(bytes))
     }
 
     /// Reads a path, without its final zero.
-    pub fn read_path(&self, mut address: Address) -> Option<Vec<u8>> {
+    pub(crate) fn read_path(&self, mut address: Address) -> Option<Vec<u8>> {
         const PIECE_BYTES: u64 = 256;
         let mut path = Vec::new();
         while path.len() < libc::PATH_MAX as usize {
@@ -165,31 +165,31 @@ impl Call {
     }
 
     /// Reads a time in nanoseconds. Fails with the error of Linux.
-    pub fn read_time(&self, address: Address, format: TimeFormat) -> Result<u64, i32> {
+    pub(crate) fn read_time(&self, address: Address, format: TimeFormat) -> Result<u64, i32> {
         format.nanoseconds(self.read_words(address).ok_or(libc::EFAULT)?)
     }
 
     /// As [`Call::read_time`], but a null pointer means [`NEVER`].
-    pub fn read_timeout(&self, address: Address, format: TimeFormat) -> Result<u64, i32> {
+    pub(crate) fn read_timeout(&self, address: Address, format: TimeFormat) -> Result<u64, i32> {
         if address == NULL { Ok(NEVER) } else { self.read_time(address, format) }
     }
 
     /// Returns whether the memory was writable, here and in the following functions.
-    pub fn write_bytes(&self, address: Address, bytes: &[u8]) -> bool {
+    pub(crate) fn write_bytes(&self, address: Address, bytes: &[u8]) -> bool {
         bytes.is_empty() || sys::write(self.tid, address, bytes)
     }
 
-    pub fn write_words(&self, address: Address, words: &[u64]) -> bool {
+    pub(crate) fn write_words(&self, address: Address, words: &[u64]) -> bool {
         self.write_bytes(address, &Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes())))
     }
 
     /// As [`Call::write_words`], for a result that the caller can decline with a null pointer.
-    pub fn write_optional(&self, address: Address, words: &[u64]) -> bool {
+    pub(crate) fn write_optional(&self, address: Address, words: &[u64]) -> bool {
         address == NULL || self.write_words(address, words)
     }
 
     /// Makes the call return `result` when the thread resumes, without the kernel.
-    pub fn skip(&self, result: i64) {
+    pub(crate) fn skip(&self, result: i64) {
         let registers = Registers { orig_rax: u64::MAX, rax: result as u64, ..self.registers };
         sys::set_registers(self.tid, &registers);
     }
@@ -204,14 +204,14 @@ impl TimeFormat {
     }
 
     /// Fails with the error of Linux if a part is out of range.
-    pub fn nanoseconds(self, [seconds, fraction]: [u64; 2]) -> Result<u64, i32> {
+    pub(crate) fn nanoseconds(self, [seconds, fraction]: [u64; 2]) -> Result<u64, i32> {
         if (seconds as i64) < 0 || fraction >= SECOND / self.unit_ns() {
             return Err(libc::EINVAL);
         }
         Ok(seconds.saturating_mul(SECOND).saturating_add(fraction * self.unit_ns()))
     }
 
-    pub fn words(self, time_ns: u64) -> [u64; 2] {
+    pub(crate) fn words(self, time_ns: u64) -> [u64; 2] {
         [time_ns / SECOND, time_ns % SECOND / self.unit_ns()]
     }
 }

@@ -7,14 +7,14 @@ use crate::capture::{Event, FileId};
 use crate::clock::SECOND;
 
 impl World {
-    pub fn capture(&mut self, event: Event, bytes: Vec<u8>) {
+    pub(crate) fn capture(&mut self, event: Event, bytes: Vec<u8>) {
         if let Some(capture) = &mut self.capture {
             (capture.sink)(self.date_s * SECOND + self.now, event, bytes);
         }
     }
 
     /// See [`Network::forward`](crate::network::Network::forward).
-    pub fn forward_packets(&mut self, ready: Vec<bool>) {
+    pub(crate) fn forward_packets(&mut self, ready: Vec<bool>) {
         let time_ns = self.date_s * SECOND + self.now;
         self.network.forward(ready, self.now, &mut |event, packet| {
             if let Some(capture) = &mut self.capture {
@@ -24,7 +24,7 @@ impl World {
     }
 
     /// Serves the call of [`guest::capture`](crate::guest::capture).
-    pub fn capture_from_guest(&mut self, call: &Call) {
+    pub(crate) fn capture_from_guest(&mut self, call: &Call) {
         let (_, _, address, event_bytes, size_bytes): (u64, u64, Address, u64, u64) =
             call.arguments();
         let Some(mut message) = call.read_bytes(address, (event_bytes + size_bytes) as usize)
@@ -38,14 +38,14 @@ impl World {
     }
 
     /// Whether the scheduler captures the writes of the calling thread: it is a node's, and copies no log.
-    pub fn captures_writes_of(&self, call: &Call) -> bool {
+    pub(crate) fn captures_writes_of(&self, call: &Call) -> bool {
         let thread = &self.threads[&call.tid];
         let is_wanted = self.capture.as_ref().is_some_and(|capture| !capture.has_own_disks);
         is_wanted && thread.group != 0 && !thread.copies_log
     }
 
     /// The file of a call, if the scheduler captures its writes.
-    pub fn captured_file(&self, call: &Call) -> Option<FileId> {
+    pub(crate) fn captured_file(&self, call: &Call) -> Option<FileId> {
         if !self.captures_writes_of(call) {
             return None;
         }
@@ -57,7 +57,7 @@ impl World {
     }
 
     /// `file`: the [captured file](World::captured_file) of the call.
-    pub fn capture_write(
+    pub(crate) fn capture_write(
         &mut self,
         call: &Call,
         file: FileId,

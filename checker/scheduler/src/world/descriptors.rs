@@ -22,9 +22,9 @@ use crate::sys::Tid;
 const MEMORY_DEVICES: u32 = 1;
 
 /// A copy of a file on which a call could wait: a socket, a pipe, an epoll.
-pub type Stream = Rc<OpenStream>;
+pub(crate) type Stream = Rc<OpenStream>;
 
-pub struct OpenStream {
+pub(crate) struct OpenStream {
     copy: OwnedFd,
     pub inode: Inode,
     pub file_type: FileType,
@@ -33,7 +33,7 @@ pub struct OpenStream {
 }
 
 #[derive(Clone)]
-pub enum Descriptor {
+pub(crate) enum Descriptor {
     Stream(Stream),
     /// A file or a directory of the run, which is in memory.
     Memory(Inode),
@@ -47,7 +47,7 @@ pub enum Descriptor {
     Device,
 }
 
-pub struct Descriptors {
+pub(crate) struct Descriptors {
     pid: Tid,
     pidfd: OwnedFd,
     /// Ordered, because others can see the order in which streams close.
@@ -62,20 +62,20 @@ impl AsFd for OpenStream {
 
 impl OpenStream {
     /// Those of `events` that the kernel reports now, with errors and the end of the stream.
-    pub fn events(&self, events: PollFlags) -> PollFlags {
+    pub(crate) fn events(&self, events: PollFlags) -> PollFlags {
         let mut files = [PollFd::new(self, events)];
         while poll(&mut files, Some(&Timespec::default())).is_err() {}
         files[0].revents()
     }
 
-    pub fn is_ready(&self, events: PollFlags) -> bool {
+    pub(crate) fn is_ready(&self, events: PollFlags) -> bool {
         !self.events(events).is_empty()
     }
 }
 
 impl Descriptor {
     /// `None` unless it is a file with contents and times of its own.
-    pub fn stored_inode(&self) -> Option<Inode> {
+    pub(crate) fn stored_inode(&self) -> Option<Inode> {
         match self {
             Descriptor::Memory(inode) | Descriptor::Disk(inode) => Some(*inode),
             _ => None,
@@ -84,19 +84,19 @@ impl Descriptor {
 }
 
 impl Descriptors {
-    pub fn of(pid: Tid) -> rustix::io::Result<Descriptors> {
+    pub(crate) fn of(pid: Tid) -> rustix::io::Result<Descriptors> {
         let id = Pid::from_raw(pid).ok_or(rustix::io::Errno::SRCH)?;
         let pidfd = pidfd_open(id, PidfdFlags::empty())?;
         Ok(Descriptors { pid, pidfd, known: RefCell::default() })
     }
 
     /// A new copy of a descriptor.
-    pub fn copy(&self, fd: Fd) -> rustix::io::Result<OwnedFd> {
+    pub(crate) fn copy(&self, fd: Fd) -> rustix::io::Result<OwnedFd> {
         pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty())
     }
 
     /// `None` if the descriptor is not open.
-    pub fn get(&self, fd: Fd) -> Option<Descriptor> {
+    pub(crate) fn get(&self, fd: Fd) -> Option<Descriptor> {
         let mut known = self.known.borrow_mut();
         if let Some(descriptor) = known.get(&fd) {
             return Some(descriptor.clone());
@@ -106,29 +106,29 @@ impl Descriptors {
     }
 
     /// `None` for a file that never waits.
-    pub fn stream(&self, fd: Fd) -> Option<Stream> {
+    pub(crate) fn stream(&self, fd: Fd) -> Option<Stream> {
         match self.get(fd)? {
             Descriptor::Stream(stream) => Some(stream),
             _ => None,
         }
     }
 
-    pub fn path(&self, fd: Fd) -> Option<PathBuf> {
+    pub(crate) fn path(&self, fd: Fd) -> Option<PathBuf> {
         fs::read_link(self.link(fd)).ok()
     }
 
     /// The kernel's id of an eventfd, which all its copies share; `None` for another file.
-    pub fn eventfd_id(&self, fd: Fd) -> Option<u64> {
+    pub(crate) fn eventfd_id(&self, fd: Fd) -> Option<u64> {
         *self.stream(fd)?.eventfd_id.get_or_init(|| self.info(fd, "eventfd-id:"))
     }
 
-    pub fn is_epoll(&self, fd: Fd) -> bool {
+    pub(crate) fn is_epoll(&self, fd: Fd) -> bool {
         let look =
             || self.path(fd).is_some_and(|path| path.as_os_str() == "anon_inode:[eventpoll]");
         self.stream(fd).is_some_and(|stream| *stream.is_epoll.get_or_init(look))
     }
 
-    pub fn find_eventfd(&self, id: u64) -> Option<Fd> {
+    pub(crate) fn find_eventfd(&self, id: u64) -> Option<Fd> {
         let entries = fs::read_dir(format!("/proc/{}/fd", self.pid)).ok()?.flatten();
         let mut fds = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
         fds.find(|fd| {
@@ -138,13 +138,13 @@ impl Descriptors {
     }
 
     /// The number in a field of `/proc/PID/fdinfo`.
-    pub fn info(&self, fd: Fd, field: &str) -> Option<u64> {
+    pub(crate) fn info(&self, fd: Fd, field: &str) -> Option<u64> {
         let text = fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", self.pid)).ok()?;
         text.lines().find_map(|line| line.strip_prefix(field)?.trim().parse().ok())
     }
 
     /// Call it before these descriptors close, because a copy would keep its stream open.
-    pub fn forget(&self, fds: RangeInclusive<u32>) {
+    pub(crate) fn forget(&self, fds: RangeInclusive<u32>) {
         self.known.borrow_mut().retain(|fd, _| !fds.contains(&(*fd as u32)));
     }
 

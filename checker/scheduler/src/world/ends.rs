@@ -7,7 +7,7 @@ use crate::sys::{self, Tid};
 
 impl World {
     /// Kills a process, and waits for its end.
-    pub fn kill(&mut self, pid: Tid) {
+    pub(crate) fn kill(&mut self, pid: Tid) {
         self.kill_namespace(pid);
         if self.processes.contains_key(&pid) {
             self.end_waits(pid);
@@ -17,7 +17,7 @@ impl World {
     }
 
     /// Prepares the end of a process. Its waits have copies of its files, which would keep these open.
-    pub fn end_waits(&mut self, pid: Tid) {
+    pub(crate) fn end_waits(&mut self, pid: Tid) {
         for thread in self.threads.values_mut() {
             if thread.pid == pid && thread.waits() {
                 thread.wake();
@@ -26,7 +26,7 @@ impl World {
     }
 
     /// If `init` is process 1 of a namespace, kills all others there.
-    pub fn kill_namespace(&mut self, init: Tid) {
+    pub(crate) fn kill_namespace(&mut self, init: Tid) {
         let is_member = |pid: &&Tid| **pid != init && self.processes[pid].inits.contains(&init);
         for pid in self.processes.keys().filter(is_member).copied().collect::<Vec<Tid>>() {
             self.kill(pid);
@@ -34,7 +34,7 @@ impl World {
     }
 
     /// Waits for the end of all processes that the kernel is killing.
-    pub fn await_dying(&mut self) {
+    pub(crate) fn await_dying(&mut self) {
         let is_dying = |world: &World, pid: Tid| {
             let mut threads = world
                 .threads
@@ -57,7 +57,7 @@ impl World {
     }
 
     /// Lets the first thread of a process end before the others. The kernel reports that only with the last one.
-    pub fn end_first_thread(&mut self, tid: Tid) {
+    pub(crate) fn end_first_thread(&mut self, tid: Tid) {
         sys::resume(tid, false, 0);
         while procfs::activity(tid).is_some_and(|(state, _)| state != 'Z') {
             std::thread::yield_now();

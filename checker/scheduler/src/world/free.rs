@@ -8,7 +8,7 @@ use crate::sys::Tid;
 
 impl World {
     /// Waits until all free threads wait inside the kernel.
-    pub fn await_free_threads(&mut self) {
+    pub(crate) fn await_free_threads(&mut self) {
         let is_busy = |(tid, thread): (&Tid, &Thread)| {
             matches!(thread.state, State::Free)
                 && procfs::activity(*tid).is_none_or(|(state, _)| state != 'S')
@@ -19,7 +19,7 @@ impl World {
     }
 
     /// Gives the processor to free threads and to the kernel for a moment.
-    pub fn let_others_run(&mut self) {
+    pub(crate) fn let_others_run(&mut self) {
         std::thread::yield_now();
         self.take_changes();
         self.watch_input();
@@ -51,7 +51,7 @@ impl World {
     }
 
     /// Drops the copies of the descriptors that a call is about to close.
-    pub fn forget_closed(&self, call: &Call) {
+    pub(crate) fn forget_closed(&self, call: &Call) {
         let (first, second): (u32, u32) = call.arguments();
         let closed = match call.number {
             libc::SYS_close => first..=first,

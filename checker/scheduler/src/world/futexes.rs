@@ -5,7 +5,7 @@ use crate::sys::{self, Tid};
 
 /// The wait of a thread on a futex.
 #[derive(Clone, Copy)]
-pub struct FutexWait {
+pub(crate) struct FutexWait {
     pub address: Address,
     pub expected: u32,
     pub is_shared: bool,
@@ -17,14 +17,14 @@ pub struct FutexWait {
 
 /// The waits that a wake-up may end.
 #[derive(Clone, Copy)]
-pub struct FutexWake {
+pub(crate) struct FutexWake {
     pub address: Address,
     pub is_shared: bool,
     pub bits: u32,
     pub count_max: usize,
 }
 
-pub fn futex_word(tid: Tid, address: Address) -> Option<u32> {
+pub(crate) fn futex_word(tid: Tid, address: Address) -> Option<u32> {
     let mut bytes = [0; 4];
     sys::read(tid, address, &mut bytes).then_some(u32::from_le_bytes(bytes))
 }
@@ -38,7 +38,7 @@ fn end_wait(thread: &mut Thread) {
 
 impl World {
     /// Whether a scheduled thread of a process waits at this address.
-    pub fn has_futex_waiter(&self, pid: Tid, address: Address) -> bool {
+    pub(crate) fn has_futex_waiter(&self, pid: Tid, address: Address) -> bool {
         self.threads.values().any(|thread| {
             thread.pid == pid
                 && matches!(thread.state, State::Futex(wait) if wait.address == address)
@@ -46,7 +46,7 @@ impl World {
     }
 
     /// Wakes threads for `caller`. Returns their number in its own process.
-    pub fn wake_futex(&mut self, caller: Tid, wake: FutexWake) -> i64 {
+    pub(crate) fn wake_futex(&mut self, caller: Tid, wake: FutexWake) -> i64 {
         let Thread { pid, group, .. } = self.threads[&caller];
         let mut waiting = Vec::new();
         for (tid, thread) in &mut self.threads {

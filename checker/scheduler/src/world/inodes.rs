@@ -17,14 +17,14 @@ use crate::isolation::{self, Device};
 const FIRST_MINOR: u32 = 0x8_0000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Inode {
+pub(crate) struct Inode {
     pub device: Device,
     pub number: u64,
 }
 
 /// The times of a file, in nanoseconds since 1970.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Times {
+pub(crate) struct Times {
     pub created: i128,
     pub accessed: i128,
     pub modified: i128,
@@ -41,7 +41,7 @@ struct Mount {
     has_virtual_times: bool,
 }
 
-pub struct Inodes {
+pub(crate) struct Inodes {
     /// The time of day at the start: the real one, and the virtual one.
     real_start: i128,
     virtual_start: i128,
@@ -61,7 +61,7 @@ pub struct Inodes {
 }
 
 impl Inode {
-    pub fn of(file: &Statx) -> Inode {
+    pub(crate) fn of(file: &Statx) -> Inode {
         Inode { device: isolation::device(file), number: file.stx_ino }
     }
 }
@@ -74,7 +74,7 @@ impl Times {
 
 impl Inodes {
     /// `real_start`: a real time of day before the first file of the run was created.
-    pub fn new(real_start: i128, date_s: u64) -> Inodes {
+    pub(crate) fn new(real_start: i128, date_s: u64) -> Inodes {
         Inodes {
             real_start,
             virtual_start: i128::from(date_s * SECOND),
@@ -90,7 +90,7 @@ impl Inodes {
     }
 
     /// Adds a new file system. It may have the number of an earlier one.
-    pub fn mount(&mut self, device: Device, has_virtual_times: bool) {
+    pub(crate) fn mount(&mut self, device: Device, has_virtual_times: bool) {
         let shown = (0, FIRST_MINOR + self.mount_count);
         self.mount_count += 1;
         self.mounts.insert(device, Mount { device: shown, has_virtual_times });
@@ -99,30 +99,30 @@ impl Inodes {
     }
 
     /// Whether a file system belongs to the run, and not to the machine.
-    pub fn is_of_run(&self, device: Device) -> bool {
+    pub(crate) fn is_of_run(&self, device: Device) -> bool {
         self.mounts.contains_key(&device)
     }
 
-    pub fn has_virtual_times(&self, device: Device) -> bool {
+    pub(crate) fn has_virtual_times(&self, device: Device) -> bool {
         self.mounts.get(&device).is_some_and(|mount| mount.has_virtual_times)
     }
 
     /// Whether the run has changed any file of the machine.
-    pub fn has_changed_machine(&self) -> bool {
+    pub(crate) fn has_changed_machine(&self) -> bool {
         self.has_changed_machine
     }
 
-    pub fn has_changed(&self, inode: Inode) -> bool {
+    pub(crate) fn has_changed(&self, inode: Inode) -> bool {
         self.times.contains_key(&inode)
     }
 
     /// Notes that a file was created at the virtual time of day `now`.
-    pub fn create(&mut self, inode: Inode, now: u64) {
+    pub(crate) fn create(&mut self, inode: Inode, now: u64) {
         self.update(inode, |times| *times = Times::all(now.into()));
     }
 
     /// Notes a change of the contents of a file or a directory.
-    pub fn modify(&mut self, inode: Inode, now: u64) {
+    pub(crate) fn modify(&mut self, inode: Inode, now: u64) {
         self.update(inode, |times| {
             times.modified = now.into();
             times.changed = now.into();
@@ -130,12 +130,12 @@ impl Inodes {
     }
 
     /// Notes another change, such as a new name. `real`: the times that the kernel now reports.
-    pub fn change(&mut self, inode: Inode, real: Times, now: u64) {
+    pub(crate) fn change(&mut self, inode: Inode, real: Times, now: u64) {
         let shown = self.shown_times(inode, real);
         self.update(inode, |times| *times = Times { changed: now.into(), ..shown });
     }
 
-    pub fn update(&mut self, inode: Inode, change: impl FnOnce(&mut Times)) {
+    pub(crate) fn update(&mut self, inode: Inode, change: impl FnOnce(&mut Times)) {
         if !self.has_virtual_times(inode.device) {
             self.has_changed_machine |= !self.is_of_run(inode.device);
             change(self.times.entry(inode).or_insert(Times::all(self.virtual_start)));
@@ -143,7 +143,7 @@ impl Inodes {
     }
 
     /// The times that a program sees, if the kernel reports `real`.
-    pub fn shown_times(&self, inode: Inode, real: Times) -> Times {
+    pub(crate) fn shown_times(&self, inode: Inode, real: Times) -> Times {
         if let Some(times) = self.times.get(&inode) {
             return *times;
         }
@@ -160,13 +160,13 @@ impl Inodes {
     }
 
     /// Whether the kernel has taken a time from the real clock during the run.
-    pub fn is_stamp_of_run(&self, time: i128) -> bool {
+    pub(crate) fn is_stamp_of_run(&self, time: i128) -> bool {
         // Stamps can be more exact than the clock that is read here.
         (self.real_start..isolation::coarse_time_of_day() + i128::from(SECOND)).contains(&time)
     }
 
     /// The numbers that a program sees. `is_stream`: whether the file is a pipe or a socket.
-    pub fn shown_inode(&mut self, inode: Inode, is_stream: bool) -> Inode {
+    pub(crate) fn shown_inode(&mut self, inode: Inode, is_stream: bool) -> Inode {
         if let Some(mount) = self.mounts.get(&inode.device) {
             return Inode { device: mount.device, ..inode };
         }

@@ -15,10 +15,10 @@ use crate::sys::{self, Registers, Tid};
 use crate::vdso::READING_NS;
 
 /// The replies to `cpuid`, by leaf and subleaf.
-pub type Leaves = HashMap<(u32, u32), [u32; 4]>;
+pub(super) type Leaves = HashMap<(u32, u32), [u32; 4]>;
 
 /// The kernel's `struct sigaction`: handler, flags, restorer and mask.
-pub type SignalAction = [u64; 4];
+pub(super) type SignalAction = [u64; 4];
 
 impl World {
     /// Executes the instruction at which a thread has got SIGSEGV. Returns `false` if it is a real fault.

@@ -20,16 +20,16 @@ pub(super) struct Preemption {
 }
 
 impl Preemption {
-    pub fn new(salt: u64) -> Preemption {
+    pub(super) fn new(salt: u64) -> Preemption {
         Preemption { salt, round: Vec::new(), target: None, steps: 0 }
     }
 
-    pub fn has_stepped(&self) -> bool {
+    pub(super) fn has_stepped(&self) -> bool {
         self.steps > 0
     }
 
     /// Whether the thread, which has stopped with these registers, must execute one more instruction.
-    pub fn needs_step(&mut self, registers: &Registers) -> bool {
+    pub(crate) fn needs_step(&mut self, registers: &Registers) -> bool {
         let Registers {
             rip,
             rsp,

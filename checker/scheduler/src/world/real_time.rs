@@ -20,7 +20,7 @@ const ENDING_MAX: Duration = Duration::from_secs(10);
 
 /// Real time is counted in ticks, so that the time in which the scheduler is stopped does not count.
 #[derive(Default)]
-pub struct RealTime {
+pub(crate) struct RealTime {
     /// See [`Options::stall_max`](crate::Options::stall_max).
     stall_max: Option<Duration>,
     /// The current virtual second, and the real time that it has taken.
@@ -40,22 +40,22 @@ pub struct RealTime {
 }
 
 impl RealTime {
-    pub fn new(stall_max: Option<Duration>) -> RealTime {
+    pub(crate) fn new(stall_max: Option<Duration>) -> RealTime {
         RealTime { stall_max, ..RealTime::default() }
     }
 
-    pub fn elapsed(&self) -> Duration {
+    pub(crate) fn elapsed(&self) -> Duration {
         TICK.mul_f64(self.ticks as f64)
     }
 
     /// Records that the run is to end soon.
-    pub fn start_ending(&mut self) {
+    pub(crate) fn start_ending(&mut self) {
         self.spent = Duration::ZERO;
         self.ending = Some(Duration::ZERO);
     }
 
     /// Counts one tick of real time. `now`: the virtual time in nanoseconds. `running`: the thread that has the turn.
-    pub fn tick(&mut self, now: u64, is_starting: bool, running: Tid) {
+    pub(crate) fn tick(&mut self, now: u64, is_starting: bool, running: Tid) {
         // The time of the start must not count against the lower limit of the load.
         if now / SECOND != self.second || is_starting != self.was_starting {
             self.was_starting = is_starting;

@@ -21,7 +21,7 @@ use crate::sys::Tid;
 
 /// The kind of a remark.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Topic {
+pub(crate) enum Topic {
     Spin,
     RealWait,
     NoClock,
@@ -37,7 +37,7 @@ pub enum Topic {
 
 /// See [`Summary`](crate::Summary).
 #[derive(Default)]
-pub struct Remarks {
+pub(super) struct Remarks {
     pub caveats: BTreeMap<Topic, String>,
     pub refusals: BTreeMap<Topic, String>,
     pub limits: BTreeMap<Topic, Limit>,
@@ -45,14 +45,14 @@ pub struct Remarks {
 
 impl World {
     /// Notes why the run may not repeat.
-    pub fn add_caveat(&mut self, topic: Topic, tid: Tid, why: &str) {
+    pub(crate) fn add_caveat(&mut self, topic: Topic, tid: Tid, why: &str) {
         if !self.remarks.caveats.contains_key(&topic) {
             self.remarks.caveats.insert(topic, format!("{}: {why}", self.place(tid)));
         }
     }
 
     /// As [`World::add_caveat`], if a sound program may also fail or be late because of it.
-    pub fn add_limit(&mut self, topic: Topic, tid: Tid, why: &str) {
+    pub(crate) fn add_limit(&mut self, topic: Topic, tid: Tid, why: &str) {
         self.add_caveat(topic, tid, why);
         let time_ns = self.now - self.origin.unwrap_or(self.now);
         let what = &self.remarks.caveats[&topic];
@@ -60,7 +60,7 @@ impl World {
     }
 
     /// Notes that a socket option would have had an effect at this true time, on which a sound program may rely.
-    pub fn add_ignored_option(&mut self, name: &'static str, time: u64) {
+    pub(crate) fn add_ignored_option(&mut self, name: &'static str, time: u64) {
         let time_ns = time.saturating_sub(self.origin.unwrap_or(time));
         self.remarks.limits.entry(Topic::SocketOption(name)).or_insert_with(|| Limit {
 time_ns,
@@ -69,14 +69,14 @@ what: format!("a program uses {name}, which has no effect in a deterministic run
     }
 
     /// Notes that a program did not get a feature or a speed that an old machine would lack, too.
-    pub fn add_refusal(&mut self, topic: Topic, tid: Tid, why: &str) {
+    pub(crate) fn add_refusal(&mut self, topic: Topic, tid: Tid, why: &str) {
         if !self.remarks.refusals.contains_key(&topic) {
             self.remarks.refusals.insert(topic, format!("{}: {why}", self.place(tid)));
         }
     }
 
     /// The time, the group and the name of a thread, in words.
-    pub fn place(&self, tid: Tid) -> String {
+    pub(crate) fn place(&self, tid: Tid) -> String {
         let time = match self.origin {
             Some(origin) => format!("{:.6} s", (self.now - origin) as f64 / 1e9),
             None => format!("{:.6} s of the start-up", self.now as f64 / 1e9),

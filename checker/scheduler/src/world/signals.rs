@@ -12,19 +12,19 @@ const HARMLESS: u64 = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
 
 /// A change of a process that its parent can wait for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Change {
+pub(crate) enum Change {
     Stopped,
     Continued,
 }
 
 /// The bit of a signal in a set.
-pub const fn bit(signal: i32) -> u64 {
+pub(super) const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
 impl World {
     /// Notes that a signal may be pending for a process, or for one of its threads.
-    pub fn signalled(&mut self, pid: Tid, only: Option<Tid>) {
+    pub(crate) fn signalled(&mut self, pid: Tid, only: Option<Tid>) {
         for (tid, thread) in &mut self.threads {
             if thread.pid == pid && only.is_none_or(|only| only == *tid) {
                 thread.is_signalled = true;
@@ -36,7 +36,7 @@ impl World {
     }
 
     /// The status of a thread with its pending signals; `None` if it has none.
-    pub fn pending_signals(&mut self, tid: Tid) -> Option<(Status, u64)> {
+    pub(crate) fn pending_signals(&mut self, tid: Tid) -> Option<(Status, u64)> {
         let thread = self.thread_mut(tid);
         let status = thread.is_signalled.then(|| Status::of(tid))?;
         let pending = status.signals("SigPnd") | status.signals("ShdPnd");
@@ -45,7 +45,7 @@ impl World {
     }
 
     /// Whether a signal ends a wait of this thread. `mask`: its blocked signals, if the call replaces them.
-    pub fn is_interrupted(&mut self, tid: Tid, mask: Option<u64>) -> bool {
+    pub(crate) fn is_interrupted(&mut self, tid: Tid, mask: Option<u64>) -> bool {
         self.pending_signals(tid).is_some_and(|(status, pending)| {
             let ignored = status.signals("SigIgn") | HARMLESS & !status.signals("SigCgt");
             pending & !mask.unwrap_or(status.signals("SigBlk")) & !ignored != 0
@@ -53,7 +53,7 @@ impl World {
     }
 
     /// Whether a signalfd of this thread may be ready. Only the thread itself can see that.
-    pub fn may_have_ready_signalfd(&mut self, tid: Tid) -> bool {
+    pub(crate) fn may_have_ready_signalfd(&mut self, tid: Tid) -> bool {
         self.process_of(tid).has_signalfd
             && self
                 .pending_signals(tid)
@@ -80,7 +80,7 @@ impl World {
     }
 
     /// Stops or continues a process, as SIGSTOP and SIGCONT would.
-    pub fn set_paused(&mut self, pid: Tid, is_paused: bool) {
+    pub(crate) fn set_paused(&mut self, pid: Tid, is_paused: bool) {
         let Some(process) = self.processes.get_mut(&pid) else { return };
         if process.is_paused == is_paused {
             return;
@@ -95,7 +95,7 @@ impl World {
     }
 
     /// The thread that `caller` knows by this id.
-    pub fn thread_with_id(&self, caller: Tid, id: Tid) -> Option<Tid> {
+    pub(crate) fn thread_with_id(&self, caller: Tid, id: Tid) -> Option<Tid> {
         let inits = &self.process_of(caller).inits;
         let found = self.threads.iter().find(|(_, thread)| {
             thread.ids.get(inits.len()) == Some(&id)

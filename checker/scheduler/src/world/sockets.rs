@@ -21,7 +21,7 @@ const PORTS: Range<u64> = 32_768..61_000;
 const SOURCE_PORT_OFFSET: i32 = 20;
 
 #[derive(Default)]
-pub struct Sockets {
+pub(crate) struct Sockets {
     /// Number of the ports that were tried so far.
     tried_ports: u64,
     /// The values of the options that have no effect, by socket, level and name.
@@ -40,7 +40,7 @@ fn own_address(socket: &Stream) -> Option<SocketAddr> {
 
 impl Sockets {
     /// Gives a socket of the internet a port, unless it has one.
-    pub fn choose_port(&mut self, socket: &Stream) {
+    pub(crate) fn choose_port(&mut self, socket: &Stream) {
         if let Some(own) = own_address(socket).filter(|own| own.port() == 0) {
             // After an error, the call that needs the port reports one.
             let _ = self.bind_next(socket, own);
@@ -48,7 +48,11 @@ impl Sockets {
     }
 
     /// Binds a socket to the next free port.
-    pub fn bind_next(&mut self, socket: &Stream, mut address: SocketAddr) -> Result<(), Errno> {
+    pub(crate) fn bind_next(
+        &mut self,
+        socket: &Stream,
+        mut address: SocketAddr,
+    ) -> Result<(), Errno> {
         for _ in PORTS {
             self.tried_ports += 1;
             address.set_port((PORTS.start + self.tried_ports % (PORTS.end - PORTS.start)) as u16);
@@ -62,7 +66,7 @@ impl Sockets {
 
     /// Call it when a socket starts to receive. If it shares its port, the source port of each peer then
     /// selects the socket, in place of a hash with a secret of the kernel.
-    pub fn share_port(&mut self, group: u16, socket: &Stream) {
+    pub(crate) fn share_port(&mut self, group: u16, socket: &Stream) {
         let option = |name| sys::socket_option(socket.as_fd(), libc::SOL_SOCKET, name);
         if option(libc::SO_REUSEPORT) != Some(1) {
             return;

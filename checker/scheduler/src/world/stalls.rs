@@ -15,7 +15,7 @@ const DOUBLINGS_MAX: u32 = 11;
 const PARTS: u64 = 20;
 const BURST: u64 = 30 * MILLISECOND;
 
-pub struct Stalls {
+pub(crate) struct Stalls {
     random: Rng,
     /// One of this many calls is stalled. Each seed has its own rate.
     calls: u32,
@@ -24,12 +24,12 @@ pub struct Stalls {
 }
 
 impl Stalls {
-    pub fn new(mut random: Rng) -> Stalls {
+    pub(crate) fn new(mut random: Rng) -> Stalls {
         Stalls { calls: [10, 30, 100, 1_000][random.usize(..4)], random, earned: BTreeMap::new() }
     }
 
     /// Draws whether, and for how long, a call of a group waits before it is made.
-    pub fn draw(&mut self, group: u16, now: u64) -> Option<u64> {
+    pub(crate) fn draw(&mut self, group: u16, now: u64) -> Option<u64> {
         if group == 0 || self.random.u32(..self.calls) != 0 {
             return None;
         }
@@ -41,7 +41,7 @@ impl Stalls {
     }
 
     /// Draws the time that a sync takes.
-    pub fn sync(&mut self) -> u64 {
+    pub(crate) fn sync(&mut self) -> u64 {
         self.random.u64(MILLISECOND / 10..2 * MILLISECOND).next_multiple_of(CALL_NS)
     }
 }

@@ -10,7 +10,7 @@ use crate::sys::Tid;
 
 /// Why a thread does not run. The states from `Asleep` to `Child` end at a signal or at `Thread::due`, too;
 /// the call is then handled again.
-pub enum State {
+pub(crate) enum State {
     Ready,
     Asleep,
     Futex(FutexWait),
@@ -34,7 +34,7 @@ pub enum State {
     Zombie,
 }
 
-pub struct Thread {
+pub(crate) struct Thread {
     pub pid: Tid,
     /// Its id in each of its namespaces, from the outermost.
     pub ids: Vec<Tid>,
@@ -59,7 +59,7 @@ pub struct Thread {
     pub preemptions: u32,
 }
 
-pub struct Process {
+pub(crate) struct Process {
     pub parent: Tid,
     /// Process 1 of each of its namespaces below that of the scheduler, from the outermost.
     pub inits: Vec<Tid>,
@@ -79,7 +79,7 @@ pub struct Process {
 }
 
 impl Thread {
-    pub fn new(pid: Tid, ids: Vec<Tid>, group: u16, state: State) -> Thread {
+    pub(crate) fn new(pid: Tid, ids: Vec<Tid>, group: u16, state: State) -> Thread {
         Thread {
             pid,
             ids,
@@ -98,20 +98,20 @@ impl Thread {
         }
     }
 
-    pub fn wake(&mut self) {
+    pub(crate) fn wake(&mut self) {
         (self.state, self.due) = (State::Ready, NEVER);
     }
 
-    pub fn stall(&mut self, until: u64) {
+    pub(crate) fn stall(&mut self, until: u64) {
         (self.state, self.due) = (State::Stalled, until);
     }
 
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         matches!(self.state, State::Ready)
     }
 
     /// Whether it waits in a call that a signal can end.
-    pub fn waits(&self) -> bool {
+    pub(crate) fn waits(&self) -> bool {
         matches!(
             self.state,
             State::Asleep | State::Futex(_) | State::Files(_) | State::Completions | State::Child
@@ -119,13 +119,13 @@ impl Thread {
     }
 
     /// Whether it is in a stop of ptrace.
-    pub fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         !matches!(self.state, State::Starting | State::Outside | State::Free | State::Zombie)
     }
 }
 
 impl Process {
-    pub fn new(pid: Tid, parent: Tid, inits: Vec<Tid>) -> rustix::io::Result<Process> {
+    pub(crate) fn new(pid: Tid, parent: Tid, inits: Vec<Tid>) -> rustix::io::Result<Process> {
         let descriptors = Descriptors::of(pid)?;
         Ok(Process {
             parent,

@@ -7,7 +7,7 @@ use crate::sys::{self, SignalInfo, Tid};
 
 /// How a process names a timer.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum TimerId {
+pub(crate) enum TimerId {
     /// That of `alarm` and `setitimer`.
     Alarm,
     Posix(i32),
@@ -17,7 +17,7 @@ pub enum TimerId {
 
 /// What a timer does when it expires.
 #[derive(Clone, Copy)]
-pub enum Notification {
+pub(crate) enum Notification {
     None,
     Signal {
         signal: i32,
@@ -29,7 +29,7 @@ pub enum Notification {
     File(Fd),
 }
 
-pub struct Timer {
+pub(crate) struct Timer {
     pub pid: Tid,
     pub group: u16,
     pub id: TimerId,
@@ -46,12 +46,12 @@ pub struct Timer {
 
 impl Timer {
     /// Whether it is a timerfd, which may outlive its process.
-    pub fn is_file(&self) -> bool {
+    pub(crate) fn is_file(&self) -> bool {
         matches!(self.id, TimerId::File(_))
     }
 
     /// Whether its latest signal has not been delivered yet.
-    pub fn has_queued_signal(&self) -> bool {
+    pub(crate) fn has_queued_signal(&self) -> bool {
         let (TimerId::Posix(id), Notification::Signal { thread, .. }) =
             (self.id, self.notification)
         else {
@@ -64,7 +64,7 @@ impl Timer {
 
 impl World {
     /// Adds a timer of the process of `tid`, which is not set. Returns its position.
-    pub fn add_timer(
+    pub(crate) fn add_timer(
         &mut self,
         tid: Tid,
         id: TimerId,
@@ -87,12 +87,12 @@ impl World {
     }
 
     /// The position of the timer that the process of `tid` knows by this id.
-    pub fn find_timer(&self, tid: Tid, id: TimerId) -> Option<usize> {
+    pub(crate) fn find_timer(&self, tid: Tid, id: TimerId) -> Option<usize> {
         let pid = self.threads[&tid].pid;
         self.timers.iter().position(|timer| timer.id == id && (timer.is_file() || timer.pid == pid))
     }
 
-    pub fn clock_of_timer(&self, timer: &Timer) -> Clock {
+    pub(crate) fn clock_of_timer(&self, timer: &Timer) -> Clock {
         self.clocks[usize::from(timer.group)]
     }
 

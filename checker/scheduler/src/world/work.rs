@@ -20,11 +20,11 @@ const DEBT_NS_MIN: u64 = MILLISECOND;
 const BUSY_WAITS: u64 = 2_000;
 
 /// To load a program takes as much real time as this many calls.
-pub const CALLS_PER_PROGRAM: u64 = 100;
+pub(crate) const CALLS_PER_PROGRAM: u64 = 100;
 
 /// The processes that share a limit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Account {
+pub(super) enum Account {
     /// All processes of a group.
     Node(u16),
     /// One process outside the nodes, such as a client program.
@@ -32,7 +32,7 @@ pub enum Account {
 }
 
 #[derive(Default)]
-pub struct Work {
+pub(super) struct Work {
     /// For each account, the true time at which all its calls so far are paid for.
     paid_at: BTreeMap<Account, u64>,
     /// How often each account has had to wait since it last had all its credit.
@@ -41,7 +41,7 @@ pub struct Work {
 
 impl Work {
     /// Counts calls. Returns the true time until which their thread must wait, if it must.
-    pub fn charge(&mut self, account: Account, calls: u64, now: u64) -> Option<u64> {
+    pub(crate) fn charge(&mut self, account: Account, calls: u64, now: u64) -> Option<u64> {
         let paid_at = self.paid_at.entry(account).or_default();
         if *paid_at < now {
             self.waits.remove(&account);
@@ -56,11 +56,11 @@ impl Work {
     }
 
     /// Whether the limit has slowed this account for seconds.
-    pub fn is_busy(&self, account: Account) -> bool {
+    pub(super) fn is_busy(&self, account: Account) -> bool {
         self.waits.get(&account).is_some_and(|waits| *waits >= BUSY_WAITS)
     }
 
-    pub fn forget(&mut self, pid: Tid) {
+    pub(super) fn forget(&mut self, pid: Tid) {
         self.paid_at.remove(&Account::Process(pid));
         self.waits.remove(&Account::Process(pid));
     }

@@ -20,7 +20,7 @@ use crate::storage::{HISTORY, passwords};
 const UNRECORDED_COLD_KEYS: usize = 64;
 
 /// Removes the data of the run in `dir`, and prints what that was.
-pub fn clean(dir: &Path) -> Result<(), Error> {
+pub(crate) fn clean(dir: &Path) -> Result<(), Error> {
     let refused = |why: String| Error::WithCode(BAD_ARGUMENTS, format!("{}: {why}", dir.display()));
     let mut plan =
         Plan::read(dir).map_err(|error| Error::WithCode(error.code(), error.to_string()))?;

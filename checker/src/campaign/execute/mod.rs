@@ -56,7 +56,7 @@ pub(super) struct FinishedRun {
 
 impl FinishedRun {
     /// Removes the data of its nodes, which other runs leave for inspection. Prints a failure.
-    pub fn remove_data_if_valid(&self, plan: &Plan) {
+    pub(crate) fn remove_data_if_valid(&self, plan: &Plan) {
         if self.results.verdict != Verdict::Valid {
             return;
         }

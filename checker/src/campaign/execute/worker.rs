@@ -30,7 +30,7 @@ pub(crate) const WORKER: &str = "worker";
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Args)]
-pub struct WorkerLine {
+pub(crate) struct WorkerLine {
     #[arg(long)]
     keep_data: bool,
     #[arg(long)]

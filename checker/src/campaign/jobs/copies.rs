@@ -55,7 +55,7 @@ struct Account {
 }
 
 impl Copies {
-    pub fn new(stops_at_first: bool) -> Copies {
+    pub(super) fn new(stops_at_first: bool) -> Copies {
         Copies {
             stops_at_first,
             account: Mutex::new(Account::new()),
@@ -64,7 +64,7 @@ impl Copies {
     }
 
     /// What the run of a seed is to test; `None` if it has no copies, or no time is left.
-    pub fn request(&self, plan: &Plan) -> Option<CopyRequest> {
+    pub(super) fn request(&self, plan: &Plan) -> Option<CopyRequest> {
         if plan.faults.copied_crashes().is_empty() {
             return None;
         }
@@ -72,7 +72,7 @@ impl Copies {
     }
 
     /// Whether a seed can test none of its copies.
-    pub fn have_ended(&self, plan: &Plan) -> bool {
+    pub(crate) fn have_ended(&self, plan: &Plan) -> bool {
         let account = lock(&self.account);
         let is_omitted = |crash: &Crash| account.tested.omitted_nodes.contains(&crash.node);
         account.has_too_many_false_hints() || plan.faults.copied_crashes().iter().all(is_omitted)
@@ -80,7 +80,7 @@ impl Copies {
 
     /// Learns from a seed that took `time`, and confirms its hints. The first run that accuses replaces that of the seed.
     /// Returns the further ones.
-    pub fn conclude(
+    pub(crate) fn conclude(
         &self,
         plan: &Plan,
         result: &mut SeedResult,

@@ -139,7 +139,7 @@ pub(super) struct Taken {
 
 impl Jobs<'_> {
     /// Records the result of the survey, and takes over the earlier seeds of that build.
-    pub fn set_build_and_resume(&self, mut build: Build) -> Result<(), Error> {
+    pub(crate) fn set_build_and_resume(&self, mut build: Build) -> Result<(), Error> {
         let mut shared = lock(&self.shared);
         let earlier = std::mem::take(&mut shared.earlier);
         let earlier = resume::of_build(earlier, &mut build, &self.base, self.seeds);
@@ -158,32 +158,32 @@ impl Jobs<'_> {
         Ok(())
     }
 
-    pub fn journal(&mut self) -> &mut Journal {
+    pub(super) fn journal(&mut self) -> &mut Journal {
         &mut self.shared.get_mut().unwrap_or_else(PoisonError::into_inner).journal
     }
 
     /// As [`Jobs::journal`], while the jobs run.
-    pub fn with_journal<T>(&self, act: impl FnOnce(&mut Journal) -> T) -> T {
+    pub(crate) fn with_journal<T>(&self, act: impl FnOnce(&mut Journal) -> T) -> T {
         act(&mut lock(&self.shared).journal)
     }
 
     /// Lets no further seed start.
-    pub fn close(&self) {
+    pub(super) fn close(&self) {
         lock(&self.shared).queue.is_closed = true;
     }
 
-    pub fn has_seeds_left(&self) -> bool {
+    pub(crate) fn has_seeds_left(&self) -> bool {
         let shared = lock(&self.shared);
         !self.must_stop(&shared) && shared.queue.resumed.len() < self.seeds.count()
     }
 
     /// The time at which the first deterministic run of a job is abandoned.
-    pub fn first_deadline(&self) -> Option<Instant> {
+    pub(crate) fn first_deadline(&self) -> Option<Instant> {
         self.campaign.budget.map(|time| self.started + time.max(FIRST_SEED_GRACE))
     }
 
     /// Runs the seeds. Call it only from the main thread.
-    pub fn run(&self) -> Result<(), Error> {
+    pub(super) fn run(&self) -> Result<(), Error> {
         if self.is_in_foreground() {
             return self.work(0);
         }
@@ -212,7 +212,7 @@ impl Jobs<'_> {
     }
 
     /// Ends the journal and the JUnit file.
-    pub fn finish(&mut self) -> Result<Decision, Error> {
+    pub(super) fn finish(&mut self) -> Result<Decision, Error> {
         let is_interrupted = self.options.interrupts.received();
         if !is_interrupted && self.journal().results.changed_file.is_none() {
             self.journal().end().map_err(Error::io("the store"))?;
@@ -224,7 +224,7 @@ impl Jobs<'_> {
     }
 
     /// Lists each seed that has run, or of a search those that are kept.
-    pub fn conclusion(&self, decision: &Decision) -> Conclusion {
+    pub(crate) fn conclusion(&self, decision: &Decision) -> Conclusion {
         let shared = lock(&self.shared);
         let results = &shared.journal.results;
         let rows = self.rows_so_far(&shared).unwrap_or_else(|| results.findings.rows());
@@ -238,7 +238,7 @@ impl Jobs<'_> {
     }
 
     /// A row for each seed, ascending. With a limit of time, only for those that have started.
-    pub fn rows(&self) -> Vec<Row> {
+    pub(super) fn rows(&self) -> Vec<Row> {
         self.rows_so_far(&lock(&self.shared)).unwrap_or_default()
     }
 
@@ -257,7 +257,7 @@ impl Jobs<'_> {
     }
 
     /// Whether the runs have the terminal for themselves, one after the other.
-    pub fn is_in_foreground(&self) -> bool {
+    pub(crate) fn is_in_foreground(&self) -> bool {
         self.lists_seeds && self.count == 1
     }
 
@@ -270,7 +270,7 @@ impl Jobs<'_> {
     }
 
     /// Runs one seed whose plan does not need the survey, if there is one.
-    pub fn run_seed_before_survey(&self) -> Result<(), Error> {
+    pub(crate) fn run_seed_before_survey(&self) -> Result<(), Error> {
         if let Some(taken) = self.take_seed(false) {
             self.run_and_record(taken)?;
         }
@@ -278,7 +278,7 @@ impl Jobs<'_> {
     }
 
     /// Whether the time is over, and some seed has started.
-    pub fn is_late(&self) -> bool {
+    pub(super) fn is_late(&self) -> bool {
         lock(&self.shared).queue.started > 0
             && self.campaign.budget.is_some_and(|time| self.started.elapsed() >= time)
     }
@@ -357,7 +357,7 @@ impl Jobs<'_> {
     }
 
     /// The next seed, if another one may start. `has_survey`: whether its plan may need the survey.
-    pub fn take_seed(&self, has_survey: bool) -> Option<Taken> {
+    pub(crate) fn take_seed(&self, has_survey: bool) -> Option<Taken> {
         let is_late = self.is_late();
         let mut shared = lock(&self.shared);
         let end = self.campaign.budget.map(|time| self.started + time);
@@ -380,7 +380,7 @@ impl Jobs<'_> {
     }
 
     /// The plan that a seed has by itself, with what the earlier seeds have tested.
-    pub fn plan_on(&self, machine: &Machine, seed: u64) -> Result<Plan, Error> {
+    pub(crate) fn plan_on(&self, machine: &Machine, seed: u64) -> Result<Plan, Error> {
         let mut plan = plan::plan(&self.campaign.test, machine, seed)?.plan;
         if self.copies.have_ended(&plan) {
             plan = plan.without_copies();
@@ -463,7 +463,7 @@ impl Jobs<'_> {
     }
 
     /// Adds a run that is not a seed to the journal if it has a new finding. Otherwise removes it.
-    pub fn count_or_remove(&self, plan: &Plan, row: &Row) -> Result<(), Error> {
+    pub(crate) fn count_or_remove(&self, plan: &Plan, row: &Row) -> Result<(), Error> {
         if !self.count_if_new(plan, row)? {
             row.remove_run();
         }
@@ -471,7 +471,7 @@ impl Jobs<'_> {
     }
 
     /// Adds such a run to the journal if it has a new finding. Returns whether it has.
-    pub fn count_if_new(&self, plan: &Plan, row: &Row) -> Result<bool, Error> {
+    pub(crate) fn count_if_new(&self, plan: &Plan, row: &Row) -> Result<bool, Error> {
         self.with_journal(|journal| {
             if !row.has_evidence() || journal.results.findings.has_cause_of(row) {
                 return Ok(false);

@@ -28,7 +28,7 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    pub fn new(seeds: Seeds, rotation: Vec<Style>) -> Queue {
+    pub(super) fn new(seeds: Seeds, rotation: Vec<Style>) -> Queue {
         Queue {
             seeds,
             rotation,
@@ -42,17 +42,21 @@ impl Queue {
     }
 
     /// Number of the first seeds that are all taken or resumed.
-    pub fn position(&self) -> usize {
+    pub(super) fn position(&self) -> usize {
         self.next
     }
 
     /// Whether as many seeds have started as there are styles.
-    pub fn has_rotated(&self) -> bool {
+    pub(crate) fn has_rotated(&self) -> bool {
         self.started >= self.rotation.len()
     }
 
     /// Takes the next seed. `has_survey`: whether it may be one whose plan needs the survey.
-    pub fn take(&mut self, has_survey: bool, is_wanted: impl Fn(u64) -> bool) -> Option<u64> {
+    pub(super) fn take(
+        &mut self,
+        has_survey: bool,
+        is_wanted: impl Fn(u64) -> bool,
+    ) -> Option<u64> {
         while self.seeds.at(self.next).is_some_and(|seed| self.resumed.contains(&seed))
             || self.taken.remove(&self.next)
         {

@@ -41,7 +41,7 @@ pub(in crate::campaign) struct Setup<'a> {
 
 impl<'a> Setup<'a> {
     /// Reads the journals to resume, whose first seed may replace that of `seeds`.
-    pub fn new(prepared: Prepared<'a>, mut seeds: Seeds, options: RunOptions) -> Setup<'a> {
+    pub(crate) fn new(prepared: Prepared<'a>, mut seeds: Seeds, options: RunOptions) -> Setup<'a> {
         let Prepared { campaign, outline, junit, .. } = &prepared;
         let id = campaign.test.id(outline, &named_files::hash(&campaign.test.target));
         let mut earlier = Vec::new();
@@ -69,7 +69,7 @@ impl<'a> Setup<'a> {
     }
 
     /// Creates the journal, and calls `run` with the jobs.
-    pub fn run(
+    pub(crate) fn run(
         self,
         strategy: &'a dyn Strategy,
         run: impl FnOnce(&mut Jobs<'a>) -> Result<Conclusion, Error>,

@@ -93,7 +93,7 @@ pub(crate) enum Comparison {
 pub(crate) struct Base(PathBuf);
 
 impl Build {
-    pub fn unknown(why: &str) -> Build {
+    pub(crate) fn unknown(why: &str) -> Build {
         Build { doubt: Some(why.to_string()), ..Build::default() }
     }
 
@@ -145,7 +145,7 @@ impl Build {
     }
 
     /// What shows that two journals are of different builds. It reads no file.
-    pub fn difference(&self, other: &Build) -> Option<String> {
+    pub(crate) fn difference(&self, other: &Build) -> Option<String> {
         let has_started = !self.surveyed.is_empty() || !other.surveyed.is_empty();
         if self.has_failed != other.has_failed && has_started {
             return Some(String::from("only one of them starts"));
@@ -171,7 +171,7 @@ impl Build {
     }
 
     /// Adds what another journal of the same build knows.
-    pub fn absorb(&mut self, mut other: Build) {
+    pub(crate) fn absorb(&mut self, mut other: Build) {
         if self.surveyed.is_empty() && !self.has_failed {
             std::mem::swap(self, &mut other);
         }
@@ -225,17 +225,17 @@ impl Build {
 }
 
 impl Base {
-    pub fn of(plan: &Plan) -> Base {
+    pub(crate) fn of(plan: &Plan) -> Base {
         let own = plan.target.description().and_then(Source::own_directory).map(Path::to_path_buf);
         Base(own.unwrap_or_else(|| std::env::current_dir().unwrap_or_default()))
     }
 
-    pub fn files_of(&self, calls: &Calls) -> Files {
+    pub(crate) fn files_of(&self, calls: &Calls) -> Files {
         self.hash(calls.programs.keys().chain(calls.files.keys()).map(Path::new))
     }
 
     /// Leaves out the checker, of which only the version counts, because each CI job may build its own.
-    pub fn hash<'a>(&self, paths: impl IntoIterator<Item = &'a Path>) -> Files {
+    pub(crate) fn hash<'a>(&self, paths: impl IntoIterator<Item = &'a Path>) -> Files {
         let checker = std::env::current_exe().unwrap_or_default();
         let mut files = Files::new();
         for path in paths {

@@ -75,7 +75,7 @@ pub(crate) enum Role {
 
 impl StoredJournal {
     /// Fails with one line if not even the first line can be read.
-    pub fn read(path: &Path) -> Result<StoredJournal, String> {
+    pub(crate) fn read(path: &Path) -> Result<StoredJournal, String> {
         let failed = |why: String| format!("{}: {why}", path.display());
         let bytes = fs::read(path).map_err(|error| failed(error.to_string()))?;
         let text = String::from_utf8(bytes)
@@ -113,7 +113,7 @@ impl StoredJournal {
         Ok(StoredJournal { text, ..journal })
     }
 
-    pub fn build(&self) -> Build {
+    pub(crate) fn build(&self) -> Build {
         let mut build = Build::unknown("their journal does not list the programs");
         for bytes in &self.build_lines {
             match serde_json::from_str(&self.text[bytes.clone()]) {
@@ -134,14 +134,14 @@ impl StoredJournal {
     }
 
     /// Forgets the results of these seeds, except for those with evidence.
-    pub fn reject(&mut self, seeds: Seeds) {
+    pub(crate) fn reject(&mut self, seeds: Seeds) {
         self.lines.retain(|line| {
             line.has_evidence || !matches!(line.run, RunOf::Seed(seed) if seeds.contains(seed))
         });
         self.has_ended = false;
     }
 
-    pub fn file_name(&self) -> String {
+    pub(crate) fn file_name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 

@@ -95,7 +95,7 @@ pub(super) struct Journal {
 }
 
 impl Header {
-    pub fn command_of(&self, seed: u64) -> String {
+    pub(crate) fn command_of(&self, seed: u64) -> String {
         let first = self.seeds.first_of_all();
         self.command.replacen(&format!(" --seed {first}"), &format!(" --seed {seed}"), 1)
     }
@@ -103,7 +103,7 @@ impl Header {
 
 impl Journal {
     /// Errors contain the path.
-    pub fn create(store: &Path, header: Header) -> io::Result<Journal> {
+    pub(super) fn create(store: &Path, header: Header) -> io::Result<Journal> {
         let mut results = CampaignResults::new(header.requirements.clone());
         results.expected_entries.clone_from(&header.expected_entries);
         fs::create_dir_all(store).map_err(located(store))?;
@@ -122,24 +122,24 @@ impl Journal {
         Ok(journal)
     }
 
-    pub fn set_build(&mut self, build: Build) -> io::Result<()> {
+    pub(crate) fn set_build(&mut self, build: Build) -> io::Result<()> {
         self.build = build.clone();
         self.append(&Entry::Build(build))
     }
 
-    pub fn add_change(&mut self, file: String) -> io::Result<()> {
+    pub(crate) fn add_change(&mut self, file: String) -> io::Result<()> {
         self.results.changed_file = Some(file.clone());
         self.append(&Entry::Changed(file))
     }
 
-    pub fn add_files(&mut self, files: Files) -> io::Result<()> {
+    pub(crate) fn add_files(&mut self, files: Files) -> io::Result<()> {
         let new = self.build.add(files);
         if new.is_empty() { Ok(()) } else { self.append(&Entry::Files(new)) }
     }
 
     /// Adds a seed that has run. In a search, removes its directory unless it is one of the first of a cause.
     /// `remark`: a line that follows the row, if that is the first of its cause.
-    pub fn add_seed(
+    pub(crate) fn add_seed(
         &mut self,
         row: &Row,
         mut coverage: Option<SeedCoverage>,
@@ -157,26 +157,26 @@ impl Journal {
     }
 
     /// Adds a finding in the survey.
-    pub fn add_survey(&mut self, row: &Row, remark: Option<String>) -> io::Result<()> {
+    pub(crate) fn add_survey(&mut self, row: &Row, remark: Option<String>) -> io::Result<()> {
         self.results.findings.add_survey(row, remark.clone());
         self.has_entries = true;
         self.append(&Entry::Seed(SeedEntry { is_survey: true, remark, ..self.entry(row) }))
     }
 
     /// See [`Entry::Shrunk`].
-    pub fn add_shrunk(&mut self, row: Row, remark: Option<String>) -> io::Result<()> {
+    pub(crate) fn add_shrunk(&mut self, row: Row, remark: Option<String>) -> io::Result<()> {
         self.append(&Entry::Shrunk(SeedEntry { remark: remark.clone(), ..self.entry(&row) }))?;
         self.results.findings.add_shrunk(row, remark);
         Ok(())
     }
 
     /// Notes that the campaign has ended by itself.
-    pub fn end(&mut self) -> io::Result<()> {
+    pub(super) fn end(&mut self) -> io::Result<()> {
         self.append(&Entry::End { obstacle: self.results.obstacle.clone() })
     }
 
     /// Removes the journal of a campaign that an error has ended before its first seed.
-    pub fn remove_if_empty(&self) {
+    pub(crate) fn remove_if_empty(&self) {
         if !self.has_entries {
             // If this fails, a summary only lists its seeds as missing.
             let _ = fs::remove_file(&self.path);

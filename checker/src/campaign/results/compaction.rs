@@ -21,7 +21,7 @@ pub(super) enum Compaction {
 
 impl Compaction {
     /// `None` unless the run is a seed of a search, and a description could lower its thresholds.
-    pub fn of(plan: &Plan, disks: &Disks) -> Option<Compaction> {
+    pub(super) fn of(plan: &Plan, disks: &Disks) -> Option<Compaction> {
         plan.faults.search()?;
         plan.target.description()?;
         if plan.load.workload.is_of_maelstrom() {
@@ -36,7 +36,7 @@ impl Compaction {
     }
 
     /// What a whole search has not tested, with the remedy. `varies`: whether its seeds have varied some setting.
-    pub fn note(self, varies: bool) -> Option<&'static str> {
+    pub(super) fn note(self, varies: bool) -> Option<&'static str> {
         match self {
             Compaction::Seen => None,
             Compaction::NotSeen if varies => Some(

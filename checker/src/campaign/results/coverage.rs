@@ -191,7 +191,7 @@ impl SeedCoverage {
 
 impl AssertionCoverage {
     /// Whether some seed should have reached it, but none has.
-    pub fn is_unreached(&self) -> bool {
+    pub(crate) fn is_unreached(&self) -> bool {
         self.assertion.kind.must_be_reached()
             && self.first_passed.is_none()
             && self.failed_seeds == 0
@@ -200,7 +200,7 @@ impl AssertionCoverage {
 
 impl Coverage {
     /// `wants_faults`: whether a test command or a setting counts only in a seed with a fault.
-    pub fn add(&mut self, row: &Row, mut seed: SeedCoverage, wants_faults: bool) {
+    pub(crate) fn add(&mut self, row: &Row, mut seed: SeedCoverage, wants_faults: bool) {
         self.seeds += 1;
         self.time += row.took;
         if let Some(elections) = seed.elections {
@@ -250,7 +250,7 @@ impl Coverage {
     }
 
     /// Adds only what counts once, however many runs reach it.
-    pub fn add_novelties(&mut self, number: u64, seed: SeedCoverage) {
+    pub(crate) fn add_novelties(&mut self, number: u64, seed: SeedCoverage) {
         if self.ignored.len() < LISTED_MAX {
             self.ignored.extend(seed.ignored);
         }
@@ -293,7 +293,7 @@ impl Coverage {
     }
 
     /// Removes from a seed what [`Coverage::add`] would ignore.
-    pub fn remove_known(&self, seed: &mut SeedCoverage) {
+    pub(crate) fn remove_known(&self, seed: &mut SeedCoverage) {
         seed.message_events.clear();
         seed.ignored.retain(|what| !self.ignored.contains(what));
         seed.crash_points.retain(|point| !self.crash_points.contains(point));
@@ -310,7 +310,7 @@ impl Coverage {
     }
 
     /// The latest time in a seed at which an assertion passed that has passed in no earlier seed.
-    pub fn latest_new_pass_ns(&self, seed: &SeedCoverage) -> Option<u64> {
+    pub(crate) fn latest_new_pass_ns(&self, seed: &SeedCoverage) -> Option<u64> {
         seed.assertions
             .iter()
             .filter(|record| self.is_new_pass(record))
@@ -320,7 +320,7 @@ impl Coverage {
 
     /// Lines with the kinds that never had an effect in a valid seed, with the styles and settings that no seed
     /// had, and with the ignored files and events. None of these is a claim. Empty if there are none.
-    pub fn untested(&self, requirements: Option<&Requirements>) -> String {
+    pub(crate) fn untested(&self, requirements: Option<&Requirements>) -> String {
         let mut kinds = requirements.map_or(Vec::new(), |search| search.kinds.clone());
         kinds.retain(|kind| !self.covered.faults.contains_key(kind));
         let mut text = String::new();
@@ -349,7 +349,7 @@ impl Coverage {
     }
 
     /// The numbers of assertions, and a line for each that no seed has reached; empty without assertions.
-    pub fn assertions_in_words(&self) -> String {
+    pub(crate) fn assertions_in_words(&self) -> String {
         if self.assertions.is_empty() {
             return String::new();
         }

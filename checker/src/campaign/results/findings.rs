@@ -47,14 +47,14 @@ pub(crate) struct Cause {
 
 impl Findings {
     /// Whether [`Findings::add`] would keep this row.
-    pub fn keeps(&self, row: &Row) -> bool {
+    pub(crate) fn keeps(&self, row: &Row) -> bool {
         row.by_cause()
             .iter()
             .any(|row| self.causes.get(&self.key(row)).is_none_or(|cause| cause.keeps(row)))
     }
 
     /// `remark`: a line that follows the row, if that is the first of its cause.
-    pub fn add(&mut self, row: &Row, remark: Option<String>) {
+    pub(crate) fn add(&mut self, row: &Row, remark: Option<String>) {
         *self.seeds.entry(row.state.result()).or_default() += 1;
         for row in row.by_cause() {
             let cause = self.causes.entry(self.key(&row)).or_default();
@@ -69,7 +69,7 @@ impl Findings {
     }
 
     /// Adds the finding of a survey, or of a further run of a seed. That is not counted as a seed.
-    pub fn add_survey(&mut self, row: &Row, remark: Option<String>) {
+    pub(crate) fn add_survey(&mut self, row: &Row, remark: Option<String>) {
         for row in row.by_cause() {
             let cause = self.causes.entry(self.key(&row)).or_default();
             if cause.rows.is_empty() {
@@ -85,7 +85,7 @@ impl Findings {
     }
 
     /// Adds the result of shrinking a seed: its smallest run, or the seed itself with a remark.
-    pub fn add_shrunk(&mut self, row: Row, remark: Option<String>) {
+    pub(crate) fn add_shrunk(&mut self, row: Row, remark: Option<String>) {
         let key = self.key(&row);
         let Some(cause) = self.causes.get_mut(&key) else { return };
         cause.was_replayed = true;
@@ -98,16 +98,16 @@ impl Findings {
     }
 
     /// The worst first.
-    pub fn causes(&self) -> impl Iterator<Item = &Cause> {
+    pub(crate) fn causes(&self) -> impl Iterator<Item = &Cause> {
         self.causes.values()
     }
 
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.seeds.values().sum()
     }
 
     /// The results that occur, also in surveys.
-    pub fn results(&self) -> impl Iterator<Item = RunResult> {
+    pub(crate) fn results(&self) -> impl Iterator<Item = RunResult> {
         // An accepted cause of a run that has failed otherwise does not show that any run passes.
         let of_causes = self
             .causes
@@ -118,22 +118,22 @@ impl Findings {
     }
 
     /// The run of the survey, if it is worse than all seeds.
-    pub fn deciding_survey(&self) -> Option<&Row> {
+    pub(crate) fn deciding_survey(&self) -> Option<&Row> {
         let worst = &self.causes().next()?.rows[0];
         (self.count_of(worst.verdict()) == 0).then_some(worst)
     }
 
-    pub fn has_cause_of(&self, row: &Row) -> bool {
+    pub(crate) fn has_cause_of(&self, row: &Row) -> bool {
         row.by_cause().iter().all(|row| self.causes.contains_key(&self.key(row)))
     }
 
     /// Number of the seeds with the exit code 0.
-    pub fn valid(&self) -> u64 {
+    pub(crate) fn valid(&self) -> u64 {
         self.count_of(Some(Verdict::Valid))
     }
 
     /// Number of the seeds whose exit code has this verdict. `None`: without a verdict.
-    pub fn count_of(&self, verdict: Option<Verdict>) -> u64 {
+    pub(crate) fn count_of(&self, verdict: Option<Verdict>) -> u64 {
         let has_verdict = |result: RunResult| match verdict {
             Some(verdict) => result != RunResult::Failed && result.verdict_in_summary() == verdict,
             None => result == RunResult::Failed,
@@ -142,24 +142,24 @@ impl Findings {
     }
 
     /// Whether some cause has this entry of `documented`.
-    pub fn has_matched(&self, entry: &String) -> bool {
+    pub(crate) fn has_matched(&self, entry: &String) -> bool {
         self.causes.keys().any(|(_, _, known)| known.as_ref() == Some(entry))
     }
 
     /// The run that stands for the worst cause.
-    pub fn worst(&self) -> Option<&Finished> {
+    pub(crate) fn worst(&self) -> Option<&Finished> {
         self.causes().next()?.shown().finished()
     }
 
     /// The kept seeds, the worst first. The smallest run of a cause takes the place of its first seed.
-    pub fn rows(&self) -> Vec<Row> {
+    pub(crate) fn rows(&self) -> Vec<Row> {
         let of_cause =
             |cause: &Cause| [std::slice::from_ref(cause.shown()), &cause.rows[1..]].concat();
         self.causes().flat_map(of_cause).collect()
     }
 
     /// The word of each verdict, with the number of its seeds. A word may come several times.
-    pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {
+    pub(crate) fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let mut seeds = Vec::from_iter(self.seeds.iter().rev());
         seeds.sort_by_key(|(result, _)| **result != RunResult::Valid);
         seeds.into_iter().map(|(result, count)| (result.word(), *count))
@@ -182,7 +182,7 @@ impl Findings {
 
 impl Cause {
     /// The first seed whose verdict has this cause, unless that is accepted. The shrinker follows only such a cause.
-    pub fn row_to_shrink(&self) -> Option<&Row> {
+    pub(crate) fn row_to_shrink(&self) -> Option<&Row> {
         self.rows
             .iter()
             .find(|row| row.state.result().is_accusation() && !row.is_of_further_cause())
@@ -194,7 +194,7 @@ impl Cause {
     }
 
     /// The number of its seeds in words.
-    pub fn seeds(&self) -> String {
+    pub(crate) fn seeds(&self) -> String {
         match self.count {
             0 if self.rows[0].seed == 0 => String::from("the first run"),
             0 => String::from("a further run"),
@@ -203,12 +203,12 @@ impl Cause {
     }
 
     /// The shrunk run, or else the first seed.
-    pub fn shown(&self) -> &Row {
+    pub(crate) fn shown(&self) -> &Row {
         self.shrunk.as_ref().unwrap_or(&self.rows[0])
     }
 
     /// The shrunk run, or else the kept seed with the fewest faults.
-    pub fn smallest(&self) -> &Row {
+    pub(crate) fn smallest(&self) -> &Row {
         self.shrunk
             .iter()
             .chain(&self.rows)

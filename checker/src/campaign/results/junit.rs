@@ -95,12 +95,12 @@ pub(crate) fn write_suites(file: &Path, suites: &[Suite]) -> io::Result<()> {
 }
 
 impl<'a> JunitFile<'a> {
-    pub fn new(path: Option<&'a Path>) -> JunitFile<'a> {
+    pub(crate) fn new(path: Option<&'a Path>) -> JunitFile<'a> {
         JunitFile { path, suites: Mutex::default() }
     }
 
     /// Adds an empty suite for the test of `plan`, and writes nothing.
-    pub fn add_suite(&'a self, plan: &Plan) -> Junit<'a> {
+    pub(crate) fn add_suite(&'a self, plan: &Plan) -> Junit<'a> {
         let name = name_of(plan);
         let mut suites = lock(&self.suites);
         let position = suites.len();
@@ -111,12 +111,12 @@ impl<'a> JunitFile<'a> {
 
 impl Junit<'_> {
     /// Takes the name of the test of `plan`.
-    pub fn rename(&mut self, plan: &Plan) {
+    pub(crate) fn rename(&mut self, plan: &Plan) {
         self.name = name_of(plan);
     }
 
     /// Writes the file before the first run, so that a killed job leaves no stale one.
-    pub fn start(&self, rows: &[Row]) -> Result<(), Error> {
+    pub(crate) fn start(&self, rows: &[Row]) -> Result<(), Error> {
         self.write_file(|name| Suite::of_rows(name, rows)).map_err(|error| {
             Error::WithCode(
                 BAD_ARGUMENTS,
@@ -126,7 +126,7 @@ impl Junit<'_> {
     }
 
     /// `suite`: gets the name of the test.
-    pub fn write(&self, suite: impl FnOnce(&str) -> Suite) -> Result<(), Error> {
+    pub(crate) fn write(&self, suite: impl FnOnce(&str) -> Suite) -> Result<(), Error> {
         self.write_file(suite).map_err(Error::io("--junit"))
     }
 
@@ -147,7 +147,11 @@ impl Junit<'_> {
 
 impl Suite {
     /// A case for each of `seeds`. Without them, one for each kept run that fails the campaign.
-    pub fn of_campaign(name: &str, results: &CampaignResults, seeds: Option<&[Row]>) -> Suite {
+    pub(crate) fn of_campaign(
+        name: &str,
+        results: &CampaignResults,
+        seeds: Option<&[Row]>,
+    ) -> Suite {
         let Some(seeds) = seeds else { return Suite::of_rows(name, &results.failures()) };
         let mut suite = Suite::of_rows(name, seeds);
         if let Some(survey) = results.findings.deciding_survey() {
@@ -156,19 +160,19 @@ impl Suite {
         suite
     }
 
-    pub fn of_rows(name: &str, rows: &[Row]) -> Suite {
+    pub(crate) fn of_rows(name: &str, rows: &[Row]) -> Suite {
         Suite { name: name.to_string(), cases: rows.iter().map(Case::of).collect() }
     }
 
     /// Adds a case that fails if the runs together break a rule.
-    pub fn add_coverage(&mut self, decision: &Decision, text: String) {
+    pub(crate) fn add_coverage(&mut self, decision: &Decision, text: String) {
         let gaps = decision.gaps();
         let verdict = if gaps.is_empty() { Verdict::Valid } else { Verdict::Vacuous };
         self.add("coverage", verdict, &gaps.join("; "), text);
     }
 
     /// Adds a case that is not a seed.
-    pub fn add(&mut self, name: &str, verdict: Verdict, reason: &str, text: String) {
+    pub(crate) fn add(&mut self, name: &str, verdict: Verdict, reason: &str, text: String) {
         self.cases.push(Case {
             name: name.to_string(),
             took: Duration::ZERO,

@@ -37,7 +37,7 @@ pub(crate) struct CampaignResults {
 }
 
 impl CampaignResults {
-    pub fn new(requirements: Option<Requirements>) -> CampaignResults {
+    pub(crate) fn new(requirements: Option<Requirements>) -> CampaignResults {
         CampaignResults {
             findings: Findings::default(),
             coverage: Coverage::default(),
@@ -50,7 +50,12 @@ impl CampaignResults {
     }
 
     /// `remark`: a line that follows the row, if that is the first of its cause.
-    pub fn add_seed(&mut self, row: &Row, coverage: Option<SeedCoverage>, remark: Option<String>) {
+    pub(crate) fn add_seed(
+        &mut self,
+        row: &Row,
+        coverage: Option<SeedCoverage>,
+        remark: Option<String>,
+    ) {
         self.findings.add(row, remark);
         if let Some(coverage) = coverage {
             let wants_faults =
@@ -60,7 +65,7 @@ impl CampaignResults {
     }
 
     /// `missing`: the gaps in the seeds, if they must be complete.
-    pub fn decide(&self, is_interrupted: bool, missing: &[String]) -> Decision {
+    pub(crate) fn decide(&self, is_interrupted: bool, missing: &[String]) -> Decision {
         decide_many(&ManyRuns {
             results: self.findings.results().collect(),
             valid_seeds: self.findings.valid(),
@@ -76,7 +81,7 @@ impl CampaignResults {
     }
 
     /// The kept runs that fail the campaign, or would if their cause were not accepted.
-    pub fn failures(&self) -> Vec<Row> {
+    pub(crate) fn failures(&self) -> Vec<Row> {
         let mut rows = self.findings.rows();
         rows.retain(|row| {
             row.state.result().passes()
@@ -86,7 +91,7 @@ impl CampaignResults {
     }
 
     /// The causes, the coverage, and what that lacks.
-    pub fn describe(&self, decision: &Decision) -> String {
+    pub(crate) fn describe(&self, decision: &Decision) -> String {
         format!(
             "{}\n{}{}{}{}",
             self.findings,
@@ -97,7 +102,7 @@ impl CampaignResults {
         )
     }
 
-    pub fn untested(&self) -> String {
+    pub(crate) fn untested(&self) -> String {
         let mut text = self.coverage.untested(self.requirements.as_ref());
         for entry in self.expected_entries.iter().filter(|entry| !self.findings.has_matched(entry))
         {
@@ -107,11 +112,11 @@ impl CampaignResults {
     }
 
     /// The verdict with the numbers of seeds, without a line end.
-    pub fn summary_line(&self, decision: &Decision) -> String {
+    pub(crate) fn summary_line(&self, decision: &Decision) -> String {
         summary_line(decision, self.findings.counts())
     }
 
-    pub fn totals(&self) -> String {
+    pub(crate) fn totals(&self) -> String {
         totals(self.findings.counts())
     }
 }

@@ -91,7 +91,7 @@ impl Finished {
     }
 
     /// Removes the directory of the run. Prints a failure.
-    pub fn remove(&self) {
+    pub(crate) fn remove(&self) {
         if let Err(error) = self.dir.clone().remove() {
             stdio::print_error(format_args!("checker: a run remains in the store: {error}"));
         }
@@ -99,7 +99,7 @@ impl Finished {
 }
 
 impl State {
-    pub fn result(&self) -> RunResult {
+    pub(crate) fn result(&self) -> RunResult {
         match self {
             State::Finished(run) if run.is_accepted => RunResult::Accepted(run.verdict),
             State::Finished(run) if run.lacks_only_coverage => RunResult::LacksCoverage,
@@ -110,11 +110,11 @@ impl State {
 }
 
 impl Row {
-    pub fn planned(seed: u64, command: String) -> Row {
+    pub(crate) fn planned(seed: u64, command: String) -> Row {
         Row { seed, command, took: Duration::ZERO, state: State::NotRun }
     }
 
-    pub fn finished(&self) -> Option<&Finished> {
+    pub(crate) fn finished(&self) -> Option<&Finished> {
         match &self.state {
             State::Finished(finished) => Some(finished),
             State::NotRun | State::Failed { .. } => None,
@@ -122,25 +122,25 @@ impl Row {
     }
 
     /// The numbers of its faults and operations, by which runs are compared.
-    pub fn size(&self) -> Option<(usize, u64)> {
+    pub(crate) fn size(&self) -> Option<(usize, u64)> {
         let Finished { faults: (_, faults), operations, .. } = self.finished()?;
         Some((*faults, *operations))
     }
 
     /// Removes the directory of its run, if that has finished.
-    pub fn remove_run(&self) {
+    pub(crate) fn remove_run(&self) {
         if let Some(run) = self.finished() {
             run.remove();
         }
     }
 
     /// The verdict of its exit code.
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub(crate) fn verdict(&self) -> Option<Verdict> {
         self.finished().map(|run| if run.is_accepted { Verdict::Valid } else { run.verdict })
     }
 
     /// This row, and for each further cause a copy with the verdict and the reason of that. None if it is valid.
-    pub fn by_cause(&self) -> Vec<Row> {
+    pub(crate) fn by_cause(&self) -> Vec<Row> {
         if self.state.result() == RunResult::Valid {
             return Vec::new();
         }
@@ -161,24 +161,24 @@ impl Row {
     }
 
     /// Whether it is such a copy.
-    pub fn is_of_further_cause(&self) -> bool {
+    pub(crate) fn is_of_further_cause(&self) -> bool {
         self.finished().is_some_and(|run| {
             run.causes.first().is_some_and(|first| Some(&first.name) != run.cause.as_ref())
         })
     }
 
     /// The entry of `documented` that covers its cause, in words.
-    pub fn known(&self) -> Option<&String> {
+    pub(crate) fn known(&self) -> Option<&String> {
         self.own_cause()?.known.as_ref()
     }
 
     /// See [`Cause::lines`].
-    pub fn lines(&self) -> &[u32] {
+    pub(crate) fn lines(&self) -> &[u32] {
         self.own_cause().map_or(&[], |cause| &cause.lines)
     }
 
     /// The rule of its cause, with the remedy.
-    pub fn remedy(&self) -> Option<RuleWithRemedy> {
+    pub(crate) fn remedy(&self) -> Option<RuleWithRemedy> {
         if let State::Failed { .. } = self.state {
             let rule = RUN_FAILED.name.to_string();
             let remedy = RUN_FAILED.remedy.to_string();
@@ -192,16 +192,16 @@ impl Row {
         run.causes.iter().find(|cause| Some(&cause.name) == run.cause.as_ref())
     }
 
-    pub fn has_evidence(&self) -> bool {
+    pub(crate) fn has_evidence(&self) -> bool {
         self.finished().is_some_and(|run| run.has_evidence)
     }
 
-    pub fn has_run(&self) -> bool {
+    pub(crate) fn has_run(&self) -> bool {
         !matches!(self.state, State::NotRun)
     }
 
     /// The verdict, or the reason why there is none.
-    pub fn word(&self) -> &'static str {
+    pub(crate) fn word(&self) -> &'static str {
         match &self.state {
             State::NotRun => "not run",
             state => state.result().word(),
@@ -210,7 +210,7 @@ impl Row {
 
     /// The reason why the run is not valid, in one line without control characters. Of the lines of
     /// a log, only the last one remains, with the indented remarks that follow it.
-    pub fn reason(&self) -> Option<String> {
+    pub(crate) fn reason(&self) -> Option<String> {
         let reason = match &self.state {
             State::NotRun => None,
             State::Failed { error, .. } => Some(error),
@@ -224,7 +224,7 @@ impl Row {
     }
 
     /// The command that repeats the run as closely as possible.
-    pub fn replay(&self) -> &str {
+    pub(crate) fn replay(&self) -> &str {
         match &self.state {
             State::Finished(finished) => &finished.replay,
             State::NotRun | State::Failed { .. } => &self.command,
@@ -235,7 +235,7 @@ impl Row {
 #[cfg(test)]
 impl Row {
     /// Creates a row without a run, for tests.
-    pub fn made(seed: u64, state: State) -> Row {
+    pub(crate) fn made(seed: u64, state: State) -> Row {
         Row { seed, command: format!("checker run --seed {seed}"), took: Duration::ZERO, state }
     }
 }
@@ -264,7 +264,7 @@ impl From<Verdict> for State {
 
 #[cfg(test)]
 impl State {
-    pub fn failed(error: String) -> State {
+    pub(crate) fn failed(error: String) -> State {
         State::Failed { error, exit_code: crate::exit_code::CHECKER_FAILED, is_fatal: false }
     }
 }

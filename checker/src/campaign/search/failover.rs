@@ -42,7 +42,7 @@ struct Stored {
 
 impl Measurement {
     /// `coverage`: that of the run, if it has a verdict. `is_late`: whether its deadline has passed.
-    pub fn of(
+    pub(super) fn of(
         plan: &Plan,
         row: &Row,
         coverage: Option<&SeedCoverage>,
@@ -100,7 +100,7 @@ fn failover_ms(faults: &[FaultRecord], timeout_ms: u64) -> Option<u64> {
 
 impl Cache {
     /// `test`: the identity of the test. A file that cannot be read counts as none.
-    pub fn open(store: &Path, test: &str) -> Cache {
+    pub(super) fn open(store: &Path, test: &str) -> Cache {
         let file = store.join(format!("survey-{test}.json"));
         let stored = fs::read(&file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let is_plausible = |stored: &Stored| {
@@ -111,17 +111,17 @@ impl Cache {
     }
 
     /// Whether it has the measurement of some build.
-    pub fn is_filled(&self) -> bool {
+    pub(crate) fn is_filled(&self) -> bool {
         self.stored.is_some()
     }
 
     /// The measurement, if it is of this build.
-    pub fn get(&self, build: &Build, base: &Base) -> Option<Measurement> {
+    pub(super) fn get(&self, build: &Build, base: &Base) -> Option<Measurement> {
         let stored = self.stored.as_ref()?;
         (stored.build.compare(build, base) == Comparison::Same).then(|| stored.measurement.clone())
     }
 
-    pub fn put(&self, build: Build, measurement: Measurement) {
+    pub(super) fn put(&self, build: Build, measurement: Measurement) {
         let text = serde_json::json!(Stored { build, measurement }).to_string();
         // After an error, the next search only measures again.
         let _ = replace_file(&self.file, &text);

@@ -33,7 +33,13 @@ struct Parent {
 
 impl Feedback {
     /// Remembers a valid run if an assertion passed in it that has passed in no seed of `known`.
-    pub fn learn(&mut self, plan: &Plan, run: &Finished, seed: &SeedCoverage, known: &Coverage) {
+    pub(crate) fn learn(
+        &mut self,
+        plan: &Plan,
+        run: &Finished,
+        seed: &SeedCoverage,
+        known: &Coverage,
+    ) {
         let Some(passed_ns) = known.latest_new_pass_ns(seed) else { return };
         let Ok(results) = Results::read(run.dir.path()) else { return };
         let faults = results.faults.iter().filter(|fault| fault.started <= passed_ns).count();
@@ -49,7 +55,7 @@ impl Feedback {
     }
 
     /// The run of `seed`, if that continues an earlier one.
-    pub fn next(&mut self, planner: &SearchPlanner<'_>, seed: u64) -> Option<Plan> {
+    pub(super) fn next(&mut self, planner: &SearchPlanner<'_>, seed: u64) -> Option<Plan> {
         if std::mem::take(&mut self.has_continued) {
             return None;
         }

@@ -68,7 +68,7 @@ impl<T> Drop for NoneOnDrop<'_, T> {
 
 impl Survey {
     /// `test`: the identity of the test.
-    pub fn new(planner: &SearchPlanner<'_>, store: &Path, test: &str) -> Survey {
+    pub(super) fn new(planner: &SearchPlanner<'_>, store: &Path, test: &str) -> Survey {
         let failover_run = planner.failover_survey();
         Survey {
             trial: planner.trial(None),
@@ -85,7 +85,7 @@ impl Survey {
 
     /// Performs the first runs of a job. Adds their findings and any obstacle to the journal. Fails if an
     /// option is wrong.
-    pub fn take_part(&self, jobs: &Jobs<'_>, job: usize) -> Result<(), Error> {
+    pub(crate) fn take_part(&self, jobs: &Jobs<'_>, job: usize) -> Result<(), Error> {
         // Only the trial shows whether a stored result counts, and which seeds are resumed.
         let follows_trial = self.cache.is_filled() || jobs.campaign.resumes || jobs.count == 1;
         let measures = job == usize::from(!follows_trial);
@@ -108,28 +108,28 @@ impl Survey {
     }
 
     /// Waits for the trial. Returns whether the system has started in it.
-    pub fn await_start(&self) -> bool {
+    pub(crate) fn await_start(&self) -> bool {
         self.build.wait().is_some()
     }
 
     /// Whether all seeds can be planned.
-    pub fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         self.failover.get().is_some()
     }
 
-    pub fn await_end(&self) {
+    pub(crate) fn await_end(&self) {
         self.failover.wait();
     }
 
     /// Adds what is known so far.
-    pub fn add_results(&self, machine: &mut Machine) {
+    pub(crate) fn add_results(&self, machine: &mut Machine) {
         machine.failover = self.failover.get().cloned().flatten();
         machine.fails_with_five_nodes = self.runs_five_nodes.get() == Some(&false);
     }
 
     /// Returns whether a seed counts. It does not if it has five nodes, and these may fail without any fault.
     /// A wrong result always counts.
-    pub fn confirm_nodes(
+    pub(crate) fn confirm_nodes(
         &self,
         jobs: &Jobs<'_>,
         plan: &Plan,
@@ -176,7 +176,11 @@ impl Survey {
     }
 
     /// Runs the trial again, unless that was done, and warns if it differs.
-    pub fn check_repetition(&self, jobs: &Jobs<'_>, options: &RunOptions) -> Result<(), Error> {
+    pub(crate) fn check_repetition(
+        &self,
+        jobs: &Jobs<'_>,
+        options: &RunOptions,
+    ) -> Result<(), Error> {
         let options = &RunOptions { deadline: jobs.first_deadline(), ..options.clone() };
         if !jobs.has_seeds_left() || options.is_late() {
             return Ok(());

@@ -15,7 +15,7 @@ pub(crate) struct Table<'a> {
 
 impl Table<'_> {
     /// A line for each rule that some seed has broken, with its remedy.
-    pub fn remedies(&self) -> String {
+    pub(crate) fn remedies(&self) -> String {
         let rows = Vec::from_iter(self.rows.iter().flat_map(Row::by_cause));
         let all = RuleWithRemedy::distinct(rows.iter().filter_map(Row::remedy));
         all.iter().map(|remedy| format!("{}\n", printable(&remedy.to_string()))).collect()

@@ -51,7 +51,7 @@ const MESSAGE_RUNS_MAX: u32 = 20;
 /// Shrinks the finding in `dir`, and prints the result. Returns the verdict and the directory of
 /// the smallest run; vacuous and `None` if no replay had the cause. Call it only from the main
 /// thread, because nodes end with the thread that starts them. `tries`: the argument of `--tries`.
-pub fn shrink(
+pub(crate) fn shrink(
     dir: &Path,
     plan: Plan,
     tries: Option<u32>,

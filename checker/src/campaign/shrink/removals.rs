@@ -29,7 +29,7 @@ pub(super) struct Removal {
 
 impl Removal {
     /// The duration of all tries including the next one, relative to their worth.
-    pub fn cost(&self) -> f64 {
+    pub(super) fn cost(&self) -> f64 {
         f64::from(self.tries + 1) * smaller::duration_ms(&self.plan) as f64 / self.worth
     }
 }

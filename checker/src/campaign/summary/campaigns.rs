@@ -43,7 +43,7 @@ pub(super) struct MergedTest {
 }
 
 impl Campaigns {
-    pub fn read(mut files: Vec<PathBuf>) -> Campaigns {
+    pub(super) fn read(mut files: Vec<PathBuf>) -> Campaigns {
         let mut campaigns = Campaigns::default();
         // A journal is named after its start time.
         files.sort_by_key(|file| file.file_name().map(ToOwned::to_owned));
@@ -169,16 +169,16 @@ impl Campaigns {
 }
 
 impl MergedTest {
-    pub fn is_search(&self) -> bool {
+    pub(super) fn is_search(&self) -> bool {
         self.header.requirements.is_some()
     }
 
     /// `must_be_complete`: whether missing seeds make it vacuous.
-    pub fn decide(&self, must_be_complete: bool) -> Decision {
+    pub(super) fn decide(&self, must_be_complete: bool) -> Decision {
         self.merged.results.decide(false, if must_be_complete { &self.missing } else { &[] })
     }
 
-    pub fn describe(&self, must_be_complete: bool) -> String {
+    pub(super) fn describe(&self, must_be_complete: bool) -> String {
         let results = &self.merged.results;
         let decision = self.decide(must_be_complete);
         let mut text = format!("{}\n", printable(&self.title()));
@@ -197,12 +197,12 @@ impl MergedTest {
         text + &results.summary_line(&decision) + "\n"
     }
 
-    pub fn title(&self) -> String {
+    pub(super) fn title(&self) -> String {
         let kind = if self.is_search() { "search" } else { "campaign" };
         format!("{kind} of {} · test {}", self.header.name, self.header.test)
     }
 
-    pub fn suite(&self, must_be_complete: bool) -> Suite {
+    pub(crate) fn suite(&self, must_be_complete: bool) -> Suite {
         let results = &self.merged.results;
         let is_listed = !self.is_search() && self.rows.len() <= LISTED_MAX;
         let mut suite =

@@ -101,7 +101,7 @@ const FLUSH: &str = "end each answer with a line break, and flush it";
 const QUOTED_CHARS_MAX: usize = 300;
 
 impl Dialogue {
-    pub fn start(program: &str, settings: &Settings) -> Result<Dialogue, ModelError> {
+    pub(super) fn start(program: &str, settings: &Settings) -> Result<Dialogue, ModelError> {
         let bytes_max =
             (settings.bounds.memory_bytes / MEMORY_PARTS).try_into().unwrap_or(usize::MAX);
         let process = Process::start(program, settings.deadline, bytes_max);
@@ -131,7 +131,7 @@ impl Dialogue {
     }
 
     /// Asks for keys or first states, which may be any JSON, and passes each to `take`.
-    pub fn values(
+    pub(super) fn values(
         &mut self,
         requests: impl Iterator<Item = Request>,
         mut take: impl FnMut(String),
@@ -148,7 +148,7 @@ impl Dialogue {
     }
 
     /// Asks for the outcomes of steps, and passes those of each, sorted, to `take`.
-    pub fn steps(
+    pub(super) fn steps(
         &mut self,
         requests: impl Iterator<Item = Request>,
         mut take: impl FnMut(Vec<Outcome>),
@@ -166,7 +166,7 @@ impl Dialogue {
     }
 
     /// Keeps at most `count` steps for [`Dialogue::repeat`].
-    pub fn keep_latest(&mut self, count: usize) {
+    pub(crate) fn keep_latest(&mut self, count: usize) {
         let bytes_max = RECENT_BYTES_MAX.min(self.bytes_max / 2);
         while (self.recent.len() > count || self.recent_bytes > bytes_max)
             && let Some((oldest, _)) = self.recent.pop_front()
@@ -176,7 +176,7 @@ impl Dialogue {
     }
 
     /// Asks for the latest steps again, the last one first. Fails if an answer differs.
-    pub fn repeat(&mut self) -> Result<(), ModelError> {
+    pub(super) fn repeat(&mut self) -> Result<(), ModelError> {
         let (requests, mut hashes): (Vec<_>, Vec<_>) = self.recent.drain(..).unzip();
         self.recent_bytes = 0;
         self.ask(requests.into_iter().rev(), |dialogue, request, answer| {
@@ -195,12 +195,12 @@ impl Dialogue {
     }
 
     /// Whether the model has accepted every step without a word, so that any history would be valid.
-    pub fn accepts_all(&self) -> bool {
+    pub(crate) fn accepts_all(&self) -> bool {
         !self.has_constraints
     }
 
     /// What a user should know about the model besides the verdict, in one sentence.
-    pub fn remark(&self) -> Option<String> {
+    pub(crate) fn remark(&self) -> Option<String> {
         let empty = (self.accepts_all() && self.has_stepped).then(|| {
             format!("the model {} answered every step with [{{}}]; {GO_FIELDS}", self.program)
         });
@@ -208,13 +208,13 @@ impl Dialogue {
     }
 
     /// Fails if the model has printed more than its answers.
-    pub fn finish(&mut self) -> Result<(), ModelError> {
+    pub(super) fn finish(&mut self) -> Result<(), ModelError> {
         let end = Request { text: String::from("the end of its input"), line: 1 };
         self.process.finish().map_err(|silence| self.unanswered(&end, silence))
     }
 
     /// The error for a model that does `what`.
-    pub fn wrong(&self, line: u32, what: &str) -> ModelError {
+    pub(super) fn wrong(&self, line: u32, what: &str) -> ModelError {
         ModelError::Wrong(line, format!("the model {} {what}", self.program))
     }
 

@@ -41,7 +41,7 @@ const OUTCOME_BYTES: usize = 128;
 
 impl<'a> Calls<'a> {
     /// The calls as the search takes them.
-    pub fn operations(&self) -> Vec<Operation<ActionId>> {
+    pub(super) fn operations(&self) -> Vec<Operation<ActionId>> {
         let mut numbers = HashMap::new();
         let numbered = (0..).zip(self.all).map(|(index, call)| {
             let Operation { process, invoke, complete, action } = *call;
@@ -51,13 +51,13 @@ impl<'a> Calls<'a> {
     }
 
     /// A request about the call at `index`.
-    pub fn request(&self, index: u32, text: String) -> Request {
+    pub(super) fn request(&self, index: u32, text: String) -> Request {
         let line = self.history.events.line(self.all[index as usize].invoke);
         Request { text, line: line.unwrap_or(1) }
     }
 
     /// The JSON of a part of a call. `None` if the call lacks it.
-    pub fn json(&self, part: Value) -> Option<&'a str> {
+    pub(super) fn json(&self, part: Value) -> Option<&'a str> {
         self.history.values.bytes(part).map(|bytes| str::from_utf8(bytes).expect("it is JSON"))
     }
 
@@ -66,7 +66,7 @@ impl<'a> Calls<'a> {
     }
 
     /// Completes `text`, the start of a request, with the parts of the call at `index`.
-    pub fn about(&self, index: u32, mut text: String) -> Request {
+    pub(super) fn about(&self, index: u32, mut text: String) -> Request {
         let RecordedCall { call, output, completion, .. } = self.all[index as usize].action;
         for (name, part) in [("call", call), ("output", output), ("completion", completion)] {
             text.extend(self.json(part).into_iter().flat_map(|json| [",\"", name, "\":", json]));
@@ -137,7 +137,7 @@ impl Machine for Remote<'_> {
 }
 
 impl<'a> Remote<'a> {
-    pub fn new(dialogue: &'a mut Dialogue, calls: Calls<'a>) -> Remote<'a> {
+    pub(super) fn new(dialogue: &'a mut Dialogue, calls: Calls<'a>) -> Remote<'a> {
         Remote { dialogue, calls, steps: HashMap::new(), bytes: 0 }
     }
 

@@ -61,7 +61,7 @@ pub(super) enum Silence {
 
 impl Process {
     /// Starts `program`: a file, or else a command for the shell.
-    pub fn start(
+    pub(super) fn start(
         program: &str,
         deadline: Option<Instant>,
         answers_bytes_max: usize,
@@ -95,7 +95,11 @@ impl Process {
 
     /// Sends all `requests` at once, and adds their answers to `answers`, which must be empty. After a
     /// failure, the request without an answer is at the index `answers.len()`, or is the last one.
-    pub fn ask(&mut self, requests: &[&str], answers: &mut Vec<String>) -> Result<(), Silence> {
+    pub(super) fn ask(
+        &mut self,
+        requests: &[&str],
+        answers: &mut Vec<String>,
+    ) -> Result<(), Silence> {
         let lines = requests.join("\n") + "\n";
         let mut unsent = lines.as_bytes();
         let mut since = Instant::now();
@@ -143,7 +147,7 @@ impl Process {
 
     /// Closes the input. Fails if the program has printed more than its answers, because then each
     /// answer may have been taken for that of a later request.
-    pub fn finish(&mut self) -> Result<(), Silence> {
+    pub(super) fn finish(&mut self) -> Result<(), Silence> {
         self.input = None;
         let end = Instant::now() + EXIT_TIMEOUT;
         while self.unread.trim_ascii().is_empty() {

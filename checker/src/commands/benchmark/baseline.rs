@@ -42,7 +42,7 @@ pub(super) struct Medians {
 }
 
 impl Baseline {
-    pub fn new(plan: &Plan) -> Baseline {
+    pub(super) fn new(plan: &Plan) -> Baseline {
         Baseline {
             nodes: plan.baseline.then_some(plan.nodes),
             value_bytes: plan.value_bytes as usize,
@@ -52,13 +52,13 @@ impl Baseline {
     }
 
     /// Measures datagrams and appends for [`TIME`] each, if a baseline was requested.
-    pub fn measure(&mut self, subject: &MeasuredCluster) -> Result<(), Error> {
+    pub(super) fn measure(&mut self, subject: &MeasuredCluster) -> Result<(), Error> {
         let (Some(nodes), Some(dir)) = (self.nodes, subject.dir()) else { return Ok(()) };
         self.add(nodes, &dir, TIME).map_err(Error::io("the baseline"))
     }
 
     /// Returns the medians of all times so far. `None` if nothing was measured.
-    pub fn medians(&self) -> Option<Medians> {
+    pub(crate) fn medians(&self) -> Option<Medians> {
         let median = |times: &Histogram<u64>| Duration::from_nanos(times.value_at_quantile(0.5));
         let is_measured = !self.echo_ns.is_empty();
         is_measured.then(|| Medians { echo: median(&self.echo_ns), sync: median(&self.sync_ns) })

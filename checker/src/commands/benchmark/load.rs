@@ -64,7 +64,7 @@ pub(super) struct ClientLoad<'a> {
 
 impl ClientLoad<'_> {
     /// Sends operations until the load is over, then waits until each has an outcome.
-    pub fn run(&self, target: &mut impl Target, generator: &mut Generator) -> Tally {
+    pub(super) fn run(&self, target: &mut impl Target, generator: &mut Generator) -> Tally {
         let started = target.now();
         let (mut tally, mut over_at) = (Tally::new(started), None);
         loop {
@@ -137,14 +137,14 @@ impl Pace {
 }
 
 impl Generator {
-    pub fn new(seed: u64, keys: Keys, reads_percent: u8, value_bytes: usize) -> Generator {
+    pub(super) fn new(seed: u64, keys: Keys, reads_percent: u8, value_bytes: usize) -> Generator {
         let mut random = fastrand::Rng::with_seed(seed);
         let value = (0..value_bytes).map(|_| random.alphanumeric() as u8).collect();
         Generator { random, keys, reads_percent, value }
     }
 
     /// The value that all puts write.
-    pub fn value(&self) -> &[u8] {
+    pub(super) fn value(&self) -> &[u8] {
         &self.value
     }
 
@@ -163,11 +163,11 @@ impl Generator {
 }
 
 impl Keys {
-    pub fn new(prefix: &str, count: u64) -> Keys {
+    pub(super) fn new(prefix: &str, count: u64) -> Keys {
         Keys { count, key: [prefix.as_bytes(), &[0; DIGITS]].concat() }
     }
 
-    pub fn get(&mut self, number: u64) -> &[u8] {
+    pub(super) fn get(&mut self, number: u64) -> &[u8] {
         let mut rest = number;
         for digit in self.key.iter_mut().rev().take(DIGITS) {
             *digit = b'0' + (rest % 10) as u8;

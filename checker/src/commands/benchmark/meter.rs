@@ -62,14 +62,14 @@ pub(super) struct Counters {
 }
 
 impl Meter {
-    pub fn new(subject: &MeasuredCluster) -> Result<Meter, Error> {
+    pub(super) fn new(subject: &MeasuredCluster) -> Result<Meter, Error> {
         let MeasuredCluster { cluster, secret, .. } = subject;
         let client = Client::connect(cluster, secret.as_ref(), STATUS_TIMEOUT);
         let nodes = cluster.nodes.iter().map(|node| (node.id, subject.process(node.id)));
         Ok(Meter { client: client.map_err(Error::io("a socket"))?, nodes: nodes.collect() })
     }
 
-    pub fn read(&mut self) -> Reading {
+    pub(super) fn read(&mut self) -> Reading {
         let Meter { client, nodes } = self;
         let nodes = nodes.iter().map(|&(id, process)| {
             let counters = match client.status(id) {
@@ -85,7 +85,7 @@ impl Meter {
 
 impl Reading {
     /// Returns the increase since an earlier reading.
-    pub fn since(&self, earlier: &Reading) -> Reading {
+    pub(super) fn since(&self, earlier: &Reading) -> Reading {
         let pairs = self.nodes.iter().zip(&earlier.nodes);
         let nodes = pairs.map(|(later, earlier)| NodeUsage {
             node: later.node,

@@ -35,7 +35,7 @@ use baseline::Baseline;
 use load::Keys;
 use meter::Meter;
 use output::Measured;
-pub use plan::Plan;
+pub(crate) use plan::Plan;
 use subject::MeasuredCluster;
 use tally::Tally;
 
@@ -49,7 +49,7 @@ const IN_FLIGHT_MAX: usize = 256;
 /// Measures a cluster and prints the results. Returns [`Verdict::Vacuous`] if no operation
 /// succeeded. Call it only from the main thread, because nodes end with the thread that starts
 /// them.
-pub fn run(plan: &Plan) -> Result<Verdict, Error> {
+pub(crate) fn run(plan: &Plan) -> Result<Verdict, Error> {
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
     let mut subject = MeasuredCluster::open(plan)?;
     if plan.cluster.is_none() {

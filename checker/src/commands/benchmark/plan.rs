@@ -18,7 +18,7 @@ use super::load::{ClientLoad, Generator, KEY_BYTES, Keys, Pace};
 /// datagrams, bytes and syncs of each node. Leaves no process running. Ctrl-C ends the measurement
 /// early; the results so far are still printed.
 #[derive(Clone, Debug, Args)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// Number of clients, each with its own thread and socket
     #[arg(long, value_name = "C", default_value_t = 1, help_heading = LOAD,
           value_parser = clap::value_parser!(u16).range(1..=256))]
@@ -113,7 +113,7 @@ const VALUE_BYTES_MAX: i64 = (PAIR_BYTES_MAX - KEY_BYTES) as i64;
 
 impl Plan {
     /// Checks that the options are compatible. Returns the reason if they are not.
-    pub fn check(&self) -> Result<(), &'static str> {
+    pub(crate) fn check(&self) -> Result<(), &'static str> {
         let is_sequential = (self.clients, self.in_flight(), self.rate) == (1, 1, None);
         match self.baseline && !is_sequential {
             true => Err("--baseline runs one operation at a time: remove --clients, --in-flight \

@@ -31,7 +31,7 @@ enum NodeDir {
 
 impl MeasuredCluster {
     /// Starts a cluster, or reads the cluster file if `plan` has that of a running one.
-    pub fn open(plan: &Plan) -> Result<MeasuredCluster, Error> {
+    pub(super) fn open(plan: &Plan) -> Result<MeasuredCluster, Error> {
         if let Some(file) = &plan.cluster {
             let (cluster, secret) = Cluster::load(file).map_err(Error::File)?;
             return Ok(MeasuredCluster { cluster, secret, nodes: None, home: None });
@@ -57,13 +57,13 @@ impl MeasuredCluster {
     }
 
     /// The process id of the node `id`. `None` if the cluster was already running.
-    pub fn process(&self, id: NodeId) -> Option<u32> {
+    pub(super) fn process(&self, id: NodeId) -> Option<u32> {
         self.nodes.as_ref()?.process(id)
     }
 
     /// The error for a node that was started for the measurement and ended unexpectedly. `None` if
     /// there is no such node.
-    pub fn ended(&self) -> Option<nodes::Error> {
+    pub(super) fn ended(&self) -> Option<nodes::Error> {
         let nodes = self.nodes.as_ref()?;
         let (id, status) = nodes.ended().into_iter().next()?;
         let log = nodes::LogExcerpt { tail: nodes.log_tail(id), advice: None, file: None };
@@ -71,25 +71,25 @@ impl MeasuredCluster {
     }
 
     /// Stops the nodes that were started for the measurement.
-    pub fn stop(&mut self) {
+    pub(super) fn stop(&mut self) {
         self.nodes = None;
     }
 
     /// The directory of the nodes. `None` if the cluster was already running.
-    pub fn dir(&self) -> Option<PathBuf> {
+    pub(super) fn dir(&self) -> Option<PathBuf> {
         self.home.as_ref().map(NodeDir::nodes)
     }
 
     /// Whether the data of the nodes is in memory, so that a sync costs nothing. False if the
     /// cluster was already running.
-    pub fn is_in_memory(&self) -> bool {
+    pub(crate) fn is_in_memory(&self) -> bool {
         const TMPFS_MAGIC: u64 = 0x0102_1994;
         let system = self.dir().and_then(|dir| statfs(dir.as_path()).ok());
         system.is_some_and(|system| system.f_type as u64 == TMPFS_MAGIC)
     }
 
     /// Writes the results to the store and returns their directory. Does nothing without a store.
-    pub fn keep(&self, results: &Json) -> io::Result<Option<&Path>> {
+    pub(super) fn keep(&self, results: &Json) -> io::Result<Option<&Path>> {
         match &self.home {
             Some(NodeDir::Stored(dir)) => {
                 dir.write_results(results)?;

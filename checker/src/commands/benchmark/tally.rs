@@ -31,9 +31,9 @@ pub(super) struct Tally {
 }
 
 impl Kind {
-    pub const ALL: [Kind; 2] = [Kind::Put, Kind::Get];
+    pub(super) const ALL: [Kind; 2] = [Kind::Put, Kind::Get];
 
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Kind::Put => "put",
             Kind::Get => "get",
@@ -47,7 +47,7 @@ pub(super) fn tag(kind: Kind, late: Duration) -> u64 {
 }
 
 impl Tally {
-    pub fn new(started: Instant) -> Tally {
+    pub(super) fn new(started: Instant) -> Tally {
         Tally {
             latencies: [times_ns(), times_ns()],
             late: times_ns(),
@@ -60,7 +60,7 @@ impl Tally {
     }
 
     /// Adds the outcomes of another client.
-    pub fn add(&mut self, other: &Tally) {
+    pub(super) fn add(&mut self, other: &Tally) {
         let ours = self.latencies.iter_mut().chain([&mut self.late]);
         for (ours, theirs) in ours.zip(other.latencies.iter().chain([&other.late])) {
             ours.add(theirs).expect("both histograms have the same bounds");
@@ -77,12 +77,12 @@ impl Tally {
     }
 
     /// Number of successful operations.
-    pub fn ok(&self) -> u64 {
+    pub(super) fn ok(&self) -> u64 {
         self.latencies.iter().map(Histogram::len).sum()
     }
 
     /// Counts a completed operation and its outcome.
-    pub fn take(&mut self, Completion { tag, outcome, latency }: Completion) {
+    pub(super) fn take(&mut self, Completion { tag, outcome, latency }: Completion) {
         let (kind, late_ns) = (Kind::ALL[(tag & 1) as usize], tag >> 1);
         self.late.saturating_record(late_ns);
         let (reasons, why) = match outcome {

@@ -16,13 +16,13 @@ use crate::storage::{self, ISSUE, REPORT, RESULTS, RunDir, TEST, TIMELINE, TRACE
 use crate::terminal::typed;
 
 /// The directory of the run in a bundle.
-pub const RUN: &str = "run";
+pub(super) const RUN: &str = "run";
 
 /// The largest number of files in a directory of a node that are listed one by one.
 const LISTED_MAX: usize = 20;
 
 /// The files of a bundle, by their paths in it.
-pub struct Contents {
+pub(super) struct Contents {
     run: RunDir,
     description: Selection,
     /// The files that are copied from the run.
@@ -36,7 +36,7 @@ pub struct Contents {
 
 impl Contents {
     /// Selects the files for the run in `dir`. `included`: the paths of `--include`.
-    pub fn select(
+    pub(crate) fn select(
         dir: &Path,
         plan: &Plan,
         included: &[PathBuf],
@@ -86,22 +86,22 @@ impl Contents {
         Ok(contents)
     }
 
-    pub fn run(&self) -> &RunDir {
+    pub(super) fn run(&self) -> &RunDir {
         &self.run
     }
 
     /// Whether `--include` names a part of the run.
-    pub fn includes_files_of_run(&self) -> bool {
+    pub(crate) fn includes_files_of_run(&self) -> bool {
         self.includes_files_of_run
     }
 
     /// The system of `plan`, with the files of the bundle inside it.
-    pub fn system(&self, plan: &Plan) -> Option<Source> {
+    pub(super) fn system(&self, plan: &Plan) -> Option<Source> {
         plan.target.description().map(|system| system.portable(&self.description))
     }
 
     /// Takes the files of another run of the same test, in `dir`.
-    pub fn replace_run(&mut self, dir: &Path, plan: &Plan) -> io::Result<()> {
+    pub(crate) fn replace_run(&mut self, dir: &Path, plan: &Plan) -> io::Result<()> {
         self.run = RunDir::at(dir);
         self.copied.clear();
         self.omitted.retain(|path, _| !path.starts_with(RUN));
@@ -151,7 +151,7 @@ impl Contents {
     }
 
     /// Writes all files except [`ISSUE`] into `to`. The run can then be replayed without the original files.
-    pub fn write(&self, to: &Path, plan: Plan) -> io::Result<()> {
+    pub(super) fn write(&self, to: &Path, plan: Plan) -> io::Result<()> {
         let prepare = |name: &Path| {
             let file = to.join(name);
             fs::create_dir_all(file.parent().unwrap_or(to)).map_err(located(&file))?;
@@ -182,7 +182,7 @@ impl Contents {
     }
 
     /// Returns the files of the bundle and those that it leaves out, as indented lists of Markdown.
-    pub fn listing(&self, plan: &Plan) -> String {
+    pub(super) fn listing(&self, plan: &Plan) -> String {
         let mut files = BTreeSet::from([ISSUE.into(), Path::new(RUN).join(TEST)]);
         files.extend(self.description.files.keys().map(PathBuf::from));
         files.extend(self.copied.iter().cloned());

@@ -28,7 +28,7 @@ const REPLAY: &str = "checker run --replay run";
 const LINES_MAX: usize = 40;
 
 /// Writes the bundle of the run in `dir` to a new directory. `included`: the paths of `--include`.
-pub fn write(
+pub(super) fn write(
     dir: &Path,
     to: Option<PathBuf>,
     shrinks: bool,

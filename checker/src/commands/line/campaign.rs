@@ -54,13 +54,14 @@ pub(super) struct CampaignLine {
 
 impl CampaignLine {
     /// Options that do not belong into the command of one run.
-    pub const OF_ALL_RUNS: [&str; 7] = ["jobs", "seeds", "for", "shard", "junit", "resume", "json"];
+    pub(crate) const OF_ALL_RUNS: [&str; 7] =
+        ["jobs", "seeds", "for", "shard", "junit", "resume", "json"];
 
-    pub fn output(&self, store: PathBuf) -> OutputOptions {
+    pub(super) fn output(&self, store: PathBuf) -> OutputOptions {
         OutputOptions { store, junit: self.junit.clone(), keeps_data: self.keep_data }
     }
 
-    pub fn options(&self, seed: Option<u64>) -> CampaignOptions {
+    pub(super) fn options(&self, seed: Option<u64>) -> CampaignOptions {
         let CampaignLine { seeds, budget, shard, resume, jobs, .. } = *self;
         CampaignOptions { seed, seeds, budget, shard, resume, jobs, shrinks: false }
     }
@@ -79,13 +80,13 @@ pub(super) struct CampaignOptions {
 }
 
 impl CampaignOptions {
-    pub fn request(self, test: Test, output: OutputOptions) -> Result<Request, clap::Error> {
+    pub(super) fn request(self, test: Test, output: OutputOptions) -> Result<Request, clap::Error> {
         let seed = self.stated_seed().map_or_else(default_seed, Ok)?;
         Ok(Request::Test(Box::new(self.campaign(test, seed, output)?)))
     }
 
     /// `tests`: one for each schedule. The first seed of each is one above that of the test before it.
-    pub fn request_of_schedules(
+    pub(crate) fn request_of_schedules(
         self,
         tests: Vec<Test>,
         output: &OutputOptions,

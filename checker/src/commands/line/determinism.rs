@@ -39,7 +39,7 @@ pub(super) struct DeterminismLine {
 
 impl DeterminismLine {
     /// Fails if an option is only for a replay. Clap does not require an argument that conflicts with a given one.
-    pub fn check_without_replay(&self) -> Result<(), String> {
+    pub(crate) fn check_without_replay(&self) -> Result<(), String> {
         let options =
             [("--stop-at", self.stop_at.is_some()), ("--trace-calls", self.trace_calls.is_some())];
         options.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), |(name, _)| {
@@ -50,7 +50,7 @@ impl DeterminismLine {
     }
 
     /// `None` unless one of these options was given.
-    pub fn settings(&self) -> Option<Determinism> {
+    pub(super) fn settings(&self) -> Option<Determinism> {
         (self.deterministic || self.stop_at.is_some() || self.trace_calls.is_some()).then(|| {
             Determinism {
                 date_s: self.date.unwrap_or(Determinism::usual().date_s),

@@ -18,7 +18,7 @@ pub(super) struct Selected {
 impl Selected {
     /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
     /// `own`: the kinds of the description.
-    pub fn parse(text: &str, own: &[Kind], roles: &Roles) -> Result<Selected, String> {
+    pub(super) fn parse(text: &str, own: &[Kind], roles: &Roles) -> Result<Selected, String> {
         let selected = Selected::parse_among(text, kinds::with_own(own), &BTreeMap::new(), roles)?;
         for request in &selected.requests {
             check_aim_of_own_kind(*request, own)?;
@@ -27,7 +27,7 @@ impl Selected {
     }
 
     /// As [`Selected::parse`], if only these kinds exist. `aliases`: further names of these kinds.
-    pub fn parse_among(
+    pub(crate) fn parse_among(
         text: &str,
         mut kinds: Vec<Kind>,
         aliases: &BTreeMap<String, Kind>,
@@ -75,7 +75,7 @@ impl Selected {
     }
 
     /// Fails if a fault cannot be aimed as requested.
-    pub fn check_aims(&self, nodes: &[NodeId], finds_leader: bool) -> Result<(), String> {
+    pub(crate) fn check_aims(&self, nodes: &[NodeId], finds_leader: bool) -> Result<(), String> {
         for request in &self.requests {
             check_aim(*request, nodes, finds_leader)
                 .map_err(|why| format!("--nemesis {request}: {why}"))?;

@@ -8,7 +8,7 @@ use super::typed;
 
 /// The options of a subcommand, in the order of `--help`.
 #[derive(Default)]
-pub struct Given(Vec<GivenOption>);
+pub(crate) struct Given(Vec<GivenOption>);
 
 struct GivenOption {
     /// The long name, without its dashes.

@@ -61,7 +61,7 @@ pub(super) struct LoadLine {
 
 impl LoadLine {
     /// Returns the load with all defaults, and whether it has phases. `is_written`: whether the faults are.
-    pub fn load(&self, system: &Target, is_written: bool) -> Result<(Load, bool), String> {
+    pub(super) fn load(&self, system: &Target, is_written: bool) -> Result<(Load, bool), String> {
         let workload = workload(self.workload.as_deref(), system)?;
         // The load must last long enough for a fault of each kind.
         let usual_limit_s = (9 * failover(system)).as_secs_f64().ceil().max(30.0);

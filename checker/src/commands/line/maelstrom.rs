@@ -20,7 +20,7 @@ use crate::commands::verify::test_options::strongest;
 use crate::plan::{AsMaelstrom, BudgetOption, Determinism, Mode, SeedCommand};
 
 #[derive(Subcommand)]
-pub enum MaelstromLine {
+pub(crate) enum MaelstromLine {
     Test(Box<TestLine>),
     Serve(serve::Options),
     #[command(hide = true, alias = "doc")]
@@ -28,7 +28,7 @@ pub enum MaelstromLine {
 }
 
 /// The error for [`MaelstromLine::Demo`].
-pub fn lacking_command() -> Stop {
+pub(crate) fn lacking_command() -> Stop {
     unusable(String::from(
         "the checker lacks Maelstrom's commands demo and doc; use `test --bin FILE`, and see `test --help`",
     ))
@@ -38,7 +38,7 @@ pub fn lacking_command() -> Stop {
 /// Run one workload of Maelstrom on a program
 #[derive(Args)]
 #[command(after_long_help = [manual::MAELSTROM, manual::CODES].concat(), args_override_self = true)]
-pub struct TestLine {
+pub(crate) struct TestLine {
     /// The program of a node
     #[arg(long, value_name = "FILE")]
     bin: String,
@@ -186,7 +186,7 @@ fn rate(text: &str) -> Result<f64, &'static str> {
 
 impl TestLine {
     /// Returns the runs to perform.
-    pub fn request(self, given: &Given) -> Result<Request, clap::Error> {
+    pub(crate) fn request(self, given: &Given) -> Result<Request, clap::Error> {
         self.warn_of_dashes();
         let mut after = given.without(&["seed", "test-count", "for"]);
         if !self.arguments.is_empty() {

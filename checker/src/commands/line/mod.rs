@@ -29,18 +29,20 @@ mod stop;
 mod test_options;
 mod verifying;
 
-pub use given::Given;
-pub use maelstrom::{MaelstromLine, lacking_command};
+pub(crate) use given::Given;
+pub(crate) use maelstrom::{MaelstromLine, lacking_command};
 use run_line::RunLine;
 use search_line::SearchLine;
-pub use stop::Stop;
+pub(crate) use stop::Stop;
 use stop::unusable;
 pub(crate) use stop::usage;
 use verifying::VerifyLine;
 
 /// Parses a command line, which starts with the name of the program. Returns the subcommand, and the
 /// options that it was given. Fails if the line is wrong, or requests only help or the version.
-pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Command, Given), Stop> {
+pub(crate) fn parse(
+    arguments: impl IntoIterator<Item = OsString>,
+) -> Result<(Command, Given), Stop> {
     let mut arguments = Vec::from_iter(arguments);
     if arguments.first().is_some_and(|program| Path::new(program).ends_with("maelstrom")) {
         arguments.splice(..1, ["checker".into(), "maelstrom".into()]);
@@ -60,7 +62,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Command, 
 }
 
 /// The definition of the command line.
-pub fn grammar() -> clap::Command {
+pub(crate) fn grammar() -> clap::Command {
     Line::command()
 }
 
@@ -80,7 +82,7 @@ struct Line {
 }
 
 #[derive(Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     Run(Box<RunLine>),
 
     Search(Box<SearchLine>),
@@ -184,7 +186,7 @@ pub enum Command {
 /// The commands with which the checker starts itself. They are not part of [`Line`], so that neither
 /// suggestions nor completions name them.
 #[derive(Parser)]
-pub enum InternalCommand {
+pub(crate) enum InternalCommand {
     #[command(name = quorate_systems::relay::SUBCOMMAND)]
     Relay {
         line_bytes: u64,
@@ -218,7 +220,7 @@ pub enum InternalCommand {
 }
 
 #[derive(Args)]
-pub struct TryLine {
+pub(crate) struct TryLine {
     #[arg(help = format!(
             "The system: {}, or the path of a description",
             Source::built_in_names()
@@ -233,7 +235,7 @@ pub struct TryLine {
 
 impl TryLine {
     /// Reads the description. Fails if it is wrong, or this machine lacks what it needs.
-    pub fn source(&self) -> Result<Source, clap::Error> {
+    pub(crate) fn source(&self) -> Result<Source, clap::Error> {
         let source = Source::read(&self.name, &self.set).map_err(unusable)?;
         causes::check(&source).map_err(unusable)?;
         source.check_needs().map(|()| source).map_err(unusable)
@@ -247,11 +249,11 @@ pub(crate) mod tests {
     use crate::plan::{Machine, Plan, plan};
 
     /// Parses the options of `checker run`. Fails with the exit code.
-    pub fn campaign(options: &str) -> Result<Campaign, u8> {
+    pub(crate) fn campaign(options: &str) -> Result<Campaign, u8> {
         campaign_of("run", options)
     }
 
-    pub fn campaign_of(subcommand: &str, options: &str) -> Result<Campaign, u8> {
+    pub(crate) fn campaign_of(subcommand: &str, options: &str) -> Result<Campaign, u8> {
         let line = format!("checker {subcommand} {options}");
         let request =
             match parse(line.split_whitespace().map(OsString::from)).map_err(|stop| stop.code())? {
@@ -266,12 +268,12 @@ pub(crate) mod tests {
         }
     }
 
-    pub fn requested(options: &str) -> Plan {
+    pub(crate) fn requested(options: &str) -> Plan {
         let campaign = campaign(options).expect(options);
         campaign.test.requested(campaign.seed)
     }
 
-    pub fn plan_of(options: &str) -> Plan {
+    pub(crate) fn plan_of(options: &str) -> Plan {
         let campaign = campaign(options).expect(options);
         plan(&campaign.test, &Machine::default(), campaign.seed).expect(options).plan
     }

@@ -32,7 +32,7 @@ use crate::plan::{BudgetOption, Mode, Replay, SeedCommand};
 #[command(after_long_help = [manual::RUN, manual::CODES].concat())]
 #[command(arg = json_output::option())]
 #[command(after_help = manual::RUN_SHORT, mut_args = short_help)]
-pub struct RunLine {
+pub(crate) struct RunLine {
     #[arg(help = format!(
         "The system to test: {}, or the path of a description, such as mydb.toml \
          [default: Quorate]",
@@ -189,7 +189,7 @@ fn to_be_repeated() -> Vec<clap::Id> {
 
 impl RunLine {
     /// Returns the runs to perform.
-    pub fn request(self, given: &Given) -> Result<Request, clap::Error> {
+    pub(crate) fn request(self, given: &Given) -> Result<Request, clap::Error> {
         let without = |names: &[&str]| given.without(&[names, &CampaignLine::OF_ALL_RUNS].concat());
         let output = self.campaign.output(self.store);
         let mut before = vec![String::from("checker run")];

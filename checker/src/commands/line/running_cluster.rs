@@ -34,11 +34,11 @@ pub(super) struct RunningClusterLine {
 }
 
 impl RunningClusterLine {
-    pub fn is_given(&self) -> bool {
+    pub(crate) fn is_given(&self) -> bool {
         self.cluster.is_some() || !self.endpoints.is_empty()
     }
 
-    pub fn check_other_options(&self, given: &Given) -> Result<(), String> {
+    pub(crate) fn check_other_options(&self, given: &Given) -> Result<(), String> {
         if !self.is_given() {
             return Ok(());
         }
@@ -56,7 +56,7 @@ impl RunningClusterLine {
     }
 
     /// Returns the cluster, if the options name one. `nemesis`: the value of that option.
-    pub fn read(
+    pub(super) fn read(
         &self,
         is_quorate: bool,
         nemesis: Option<&str>,

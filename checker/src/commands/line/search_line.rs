@@ -32,7 +32,7 @@ const OTHER: &str = "Other options of `checker run`";
 #[derive(Args)]
 #[command(arg = json_output::option())]
 #[command(after_long_help = [manual::SEARCH, manual::CODES].concat())]
-pub struct SearchLine {
+pub(crate) struct SearchLine {
     #[arg(help = format!(
         "The system to test: {}, or the path of a description, such as mydb.toml [default: Quorate]",
         Source::built_in_names()
@@ -140,7 +140,7 @@ pub struct SearchLine {
 
 impl SearchLine {
     /// Returns the search to perform.
-    pub fn request(self, given: &Given) -> Result<Request, clap::Error> {
+    pub(crate) fn request(self, given: &Given) -> Result<Request, clap::Error> {
         let command = self.command(given);
         let fixed = Fixed {
             nodes: self.nodes.is_some(),

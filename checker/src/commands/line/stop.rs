@@ -8,11 +8,11 @@ use quorate_terminal::printable::printable;
 
 /// Text that is printed instead of running a command: a usage error, help, or the version.
 #[derive(Debug)]
-pub struct Stop(quorate_terminal::Stop);
+pub(crate) struct Stop(quorate_terminal::Stop);
 
 impl Stop {
     /// The exit code: 0 for help and version, otherwise [`BAD_ARGUMENTS`](quorate_terminal::BAD_ARGUMENTS).
-    pub fn code(&self) -> u8 {
+    pub(crate) fn code(&self) -> u8 {
         self.0.code()
     }
 
@@ -22,7 +22,7 @@ impl Stop {
     }
 
     /// Prints errors to standard error and other text to standard output. Returns the exit code.
-    pub fn report(&self) -> ExitCode {
+    pub(crate) fn report(&self) -> ExitCode {
         if self.code() == 0 {
             return self.0.report();
         }
@@ -48,7 +48,7 @@ impl fmt::Display for Stop {
 }
 
 /// A usage error that clap does not detect.
-pub fn usage(why: &str) -> clap::Error {
+pub(crate) fn usage(why: &str) -> clap::Error {
     clap::Error::raw(ErrorKind::ValueValidation, why)
 }
 

@@ -53,7 +53,7 @@ pub(super) struct TestOptions {
 }
 
 impl TestOptions {
-    pub fn test(self, mode: Mode, command: SeedCommand) -> Result<Test, clap::Error> {
+    pub(super) fn test(self, mode: Mode, command: SeedCommand) -> Result<Test, clap::Error> {
         let refuse = |why| unusable(with_schedule_name(why, self.schedule_name.as_deref()));
         let system = self.system().map_err(refuse)?;
         let (load, has_phases) =

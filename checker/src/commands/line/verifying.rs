@@ -25,7 +25,7 @@ use crate::checking::{Model, Settings};
 /// have none if they are valid.
 #[derive(Args)]
 #[command(after_long_help = manual::VERIFY)]
-pub struct VerifyLine {
+pub(crate) struct VerifyLine {
     /// Recorded histories; - is standard input
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
@@ -155,7 +155,7 @@ const BOUNDS: &str = "Bounds (if one is exceeded, the verdict is unknown)";
 
 impl VerifyLine {
     /// Converts the options to settings.
-    pub fn settings(self, given: &Given) -> Result<Settings, clap::Error> {
+    pub(crate) fn settings(self, given: &Given) -> Result<Settings, clap::Error> {
         let twice = self.files.iter().filter(|file| file.as_os_str() == "-").count() > 1;
         if twice {
             return Err(usage("standard input can be read only once: give - only once"));

@@ -23,7 +23,7 @@ use report_file::ReportFile;
 /// Checks all files, prints the verdicts, and returns the worst one.
 /// Fails if the output or the proofs cannot be written. If the file for the proofs cannot be
 /// created, only prints the reason, and returns [`Verdict::Unreadable`].
-pub fn verify(settings: &Settings) -> io::Result<Verdict> {
+pub(crate) fn verify(settings: &Settings) -> io::Result<Verdict> {
     let mut settings = settings.clone();
     settings.files = settings.files.iter().map(|file| source::chosen(file)).collect();
     let settings = &settings;

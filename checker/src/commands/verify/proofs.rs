@@ -19,7 +19,7 @@ pub(super) struct Proofs<'a> {
 
 impl Proofs<'_> {
     /// Creates or truncates the file. Fails if it is one of the histories, even by another name.
-    pub fn create<'a>(path: &'a Path, histories: &[PathBuf]) -> io::Result<Proofs<'a>> {
+    pub(super) fn create<'a>(path: &'a Path, histories: &[PathBuf]) -> io::Result<Proofs<'a>> {
         if is_history(path, histories) {
             let why = "this would overwrite a history: give another file";
             return Err(located(path)(io::Error::new(io::ErrorKind::InvalidInput, why)));
@@ -29,13 +29,13 @@ impl Proofs<'_> {
     }
 
     /// Adds the proofs of a history.
-    pub fn add(&mut self, checked: &CheckedFile<'_>) -> io::Result<()> {
+    pub(super) fn add(&mut self, checked: &CheckedFile<'_>) -> io::Result<()> {
         let written = write_proof(checked, &mut self.out);
         written.and_then(|()| self.out.write_all(b"\n")).map_err(located(self.path))
     }
 
     /// Writes everything that is still buffered.
-    pub fn finish(mut self) -> io::Result<()> {
+    pub(super) fn finish(mut self) -> io::Result<()> {
         self.out.flush().map_err(located(self.path))
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct ReportFile<'a> {
 
 impl ReportFile<'_> {
     /// Opens or creates the file. Fails if it has another purpose.
-    pub fn create<'a>(path: &'a Path, settings: &Settings) -> io::Result<ReportFile<'a>> {
+    pub(super) fn create<'a>(path: &'a Path, settings: &Settings) -> io::Result<ReportFile<'a>> {
         let refuse = |why: &str| {
             let why = format!("{why}: give another file, such as report.html");
             Err(located(path)(io::Error::new(io::ErrorKind::InvalidInput, why)))
@@ -48,7 +48,7 @@ impl ReportFile<'_> {
     }
 
     /// Adds the verdict on a file, or the error that prevented one.
-    pub fn add(
+    pub(super) fn add(
         &mut self,
         settings: &Settings,
         name: &str,
@@ -64,7 +64,7 @@ impl ReportFile<'_> {
     }
 
     /// Writes the page.
-    pub fn finish(mut self) -> io::Result<()> {
+    pub(super) fn finish(mut self) -> io::Result<()> {
         let page = std::mem::take(&mut self.histories).page();
         // A pipe or a device has no length.
         if self.path.is_file() {

@@ -20,7 +20,7 @@ const HEAD_BYTES: u64 = 256 << 10;
 
 /// Returns the settings for the test in `dir`, if it has banks or an unreliable client, or if it has a workload of Maelstrom or
 /// allows late writes, and the user has chosen no other model. Fails if `dir` is a run whose plan cannot be read, because the wrong model would give a wrong verdict.
-pub fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, ReadError> {
+pub(crate) fn of_test(settings: &Settings, dir: &Path) -> Result<Option<Settings>, ReadError> {
     if settings.program.is_some() {
         return Ok(None);
     }
@@ -76,7 +76,7 @@ fn with_model(settings: &Settings, dir: &Path, plan: Option<&Plan>) -> Option<Se
 }
 
 /// The level that implies all of these models of Elle. Fails with the reason if there is none.
-pub fn strongest<'a>(models: impl IntoIterator<Item = &'a str>) -> Result<Level, String> {
+pub(crate) fn strongest<'a>(models: impl IntoIterator<Item = &'a str>) -> Result<Level, String> {
     let level = |name: &str| match name {
         "strong-serializable" | "linearizable" => Ok(Level::StrictSerializable),
         name => Level::from_str(name, false).map_err(|_| {

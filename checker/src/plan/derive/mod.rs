@@ -50,7 +50,7 @@ pub(crate) enum Derived<'a> {
 
 /// A stored run, with the options that `--replay` allows.
 #[derive(Clone, Debug, Default)]
-pub struct Replay {
+pub(crate) struct Replay {
     pub dir: PathBuf,
     pub command: String,
     /// Whether the user has asked for it, and so means the files of the present checkout.
@@ -66,7 +66,7 @@ pub struct Replay {
 }
 
 impl Replay {
-    pub fn of(dir: &Path) -> Replay {
+    pub(crate) fn of(dir: &Path) -> Replay {
         Replay { dir: dir.to_path_buf(), ..Replay::default() }
     }
 }

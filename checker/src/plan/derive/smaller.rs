@@ -193,7 +193,7 @@ pub(crate) mod tests {
     use crate::plan::SearchSeed;
 
     /// A storm of partitions, each of which lasts until the next one has started.
-    pub fn storm(count: u64) -> Plan {
+    pub(crate) fn storm(count: u64) -> Plan {
         let step = |number| {
             let trigger =
                 json!({"after": {"writes": 2}, "timeout_ms": 5000, "prefers_busiest": true});

@@ -118,7 +118,7 @@ impl Plan {
 
 impl Faults {
     /// As [`Schedule::round`], but the user's commands pause for each fault if `pauses_commands`.
-    pub fn round(
+    pub(crate) fn round(
         &self,
         pauses_commands: bool,
         schedule: &Schedule,
@@ -167,7 +167,7 @@ impl Faults {
     }
 
     /// Whether a targeted fault of one node must hit a follower, if the leader is known. That has a fault of its own.
-    pub fn spares_leader(&self, step: &Step) -> bool {
+    pub(crate) fn spares_leader(&self, step: &Step) -> bool {
         let kind = step.fault.kind();
         self.requests_of(kind).iter().all(|request| request.aim.is_none())
             && FaultRequest::of_one_node(kind, false).is_met_by(&step.fault)

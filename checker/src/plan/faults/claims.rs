@@ -18,7 +18,7 @@ pub(crate) struct ProgressClaim {
 
 /// The claims that a run must test even if its schedule lacks their faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum ClaimTests {
+pub(crate) enum ClaimTests {
     All,
     /// Only that the system survives the kill of each node, if its leader is unknown.
     #[default]
@@ -103,7 +103,7 @@ impl Display for ProgressClaim {
 
 impl ProgressClaim {
     /// The fault that tests this claim, planned for the time 0. Each `turn` prefers another node.
-    pub fn test(self, script: &Script, roles: &Roles, turn: usize) -> Step {
+    pub(crate) fn test(self, script: &Script, roles: &Roles, turn: usize) -> Step {
         let mut step = script.step(self.request, turn, 0);
         step.order.sort_by_key(|node| (Some(node.0) != self.node, !roles.can_spare(&[node.0])));
         step.heal_ms = script.long_ms(&step.fault);

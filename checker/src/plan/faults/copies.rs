@@ -10,7 +10,7 @@ use crate::plan::Plan;
 
 /// A crash of one node that the system must survive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Crash {
+pub(crate) struct Crash {
     pub node: u16,
     /// `kill` or `power-loss`.
     pub kind: Kind,
@@ -18,7 +18,7 @@ pub struct Crash {
 
 /// A crash at one call to a disk, whatever other faults are active. It ends the load.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct FinalCrash {
+pub(crate) struct FinalCrash {
     #[serde(flatten)]
     pub crash: Crash,
     pub call: CallId,
@@ -27,12 +27,12 @@ pub struct FinalCrash {
 }
 
 impl FinalCrash {
-    pub fn node(&self) -> NodeId {
+    pub(crate) fn node(&self) -> NodeId {
         NodeId(self.crash.node)
     }
 
     /// `None` for a kill.
-    pub fn power_loss_seed(&self) -> Option<u64> {
+    pub(crate) fn power_loss_seed(&self) -> Option<u64> {
         (self.crash.kind == POWER_LOSS).then_some(self.seed)
     }
 }

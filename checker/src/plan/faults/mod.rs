@@ -20,7 +20,7 @@ pub(super) mod roles;
 pub(super) mod selection;
 
 #[derive(Clone, Debug, Default)]
-pub struct Faults {
+pub(crate) struct Faults {
     pub source: FaultSource,
     /// The kinds for which the run prepares.
     pub kinds: Vec<Kind>,
@@ -37,7 +37,7 @@ pub struct Faults {
 }
 
 #[derive(Clone, Debug)]
-pub enum FaultSource {
+pub(crate) enum FaultSource {
     Drawn(Drawn),
     Written(Written),
     Search(SearchSeed),
@@ -45,7 +45,7 @@ pub enum FaultSource {
 
 /// Random faults. The run adds further ones until it has covered all kinds.
 #[derive(Clone, Debug, Default)]
-pub struct Drawn {
+pub(crate) struct Drawn {
     pub selection: Selection,
     /// Whether the schedule starts with targeted faults, instead of ending with the missing ones.
     pub has_opening: bool,
@@ -55,7 +55,7 @@ pub struct Drawn {
 
 /// How the user has chosen the kinds of faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Selection {
+pub(crate) enum Selection {
     #[default]
     Named,
     /// The user has named none.
@@ -66,14 +66,14 @@ pub enum Selection {
 
 /// The lines of `--schedule` that are not faults. The run has no further faults.
 #[derive(Clone, Debug, Default)]
-pub struct Written {
+pub(crate) struct Written {
     pub heal_lines: HealLines,
     pub directives: Vec<Directive>,
 }
 
 /// A seed of a search. Only the whole search must cover the kinds of faults.
 #[derive(Clone, Debug, Default)]
-pub struct SearchSeed {
+pub(crate) struct SearchSeed {
     /// The time in which the system replaces its leader, as the search has measured it.
     pub failover_ms: u64,
     /// The times of the schedule between its storms, at which every node must serve again.
@@ -99,7 +99,7 @@ pub struct SearchSeed {
 
 /// The clients of a seed whose requests outlast failovers.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Patient {
+pub(crate) struct Patient {
     /// The number of the first clients of the load that are patient.
     pub clients: usize,
     /// What they wait beyond the timeout of a writer.
@@ -113,93 +113,93 @@ impl Default for FaultSource {
 }
 
 impl Faults {
-    pub fn written(&self) -> Option<&Written> {
+    pub(crate) fn written(&self) -> Option<&Written> {
         match &self.source {
             FaultSource::Written(written) => Some(written),
             _ => None,
         }
     }
 
-    pub fn is_written(&self) -> bool {
+    pub(crate) fn is_written(&self) -> bool {
         self.written().is_some()
     }
 
-    pub fn search(&self) -> Option<&SearchSeed> {
+    pub(crate) fn search(&self) -> Option<&SearchSeed> {
         match &self.source {
             FaultSource::Search(search) => Some(search),
             _ => None,
         }
     }
 
-    pub fn selection(&self) -> Selection {
+    pub(crate) fn selection(&self) -> Selection {
         match &self.source {
             FaultSource::Drawn(drawn) => drawn.selection,
             _ => Selection::Named,
         }
     }
 
-    pub fn is_all(&self) -> bool {
+    pub(crate) fn is_all(&self) -> bool {
         self.selection() == Selection::All
     }
 
     /// The expectations and the other lines of a written schedule that are not faults.
-    pub fn directives(&self) -> &[Directive] {
+    pub(crate) fn directives(&self) -> &[Directive] {
         self.written().map_or(&[], |written| &written.directives)
     }
 
     /// The times between the storms of a search.
-    pub fn calms_ms(&self) -> &[u64] {
+    pub(crate) fn calms_ms(&self) -> &[u64] {
         self.search().map_or(&[], |search| &search.calms_ms)
     }
 
     /// The crashes for which the run copies its disks.
-    pub fn copied_crashes(&self) -> &[Crash] {
+    pub(crate) fn copied_crashes(&self) -> &[Crash] {
         self.search().map_or(&[], |search| &search.copied_crashes)
     }
 
-    pub fn final_crash(&self) -> Option<&FinalCrash> {
+    pub(crate) fn final_crash(&self) -> Option<&FinalCrash> {
         self.search()?.final_crash.as_ref()
     }
 
-    pub fn style(&self) -> Option<&str> {
+    pub(crate) fn style(&self) -> Option<&str> {
         self.search()?.style.as_deref()
     }
 
     /// Whether the nodes' data is read and compared between the storms.
-    pub fn has_audits(&self) -> bool {
+    pub(crate) fn has_audits(&self) -> bool {
         self.style().is_some()
     }
 
     /// What the slow links and disks of a written schedule may add to one operation.
-    pub fn written_latency(&self) -> Duration {
+    pub(crate) fn written_latency(&self) -> Duration {
         let written = self.schedule.steps.iter().filter(|step| step.line.is_some());
         written.map(|step| latency_of_operation(&step.fault)).max().unwrap_or_default()
     }
 
     /// Whether the faults are those of a [`Storm`](quorate_harness::faults::Storm).
-    pub fn has_storm(&self) -> bool {
+    pub(crate) fn has_storm(&self) -> bool {
         self.schedule.steps.iter().any(|step| step.trigger.is_some())
     }
 
     /// The harshest of the run's faults that restart nodes.
-    pub fn harshest_restart(&self) -> Option<Kind> {
+    pub(crate) fn harshest_restart(&self) -> Option<Kind> {
         let restarts = self.kinds.iter().copied().filter(|kind| kind.restart.is_some());
         restarts.max_by_key(|kind| kind.restart)
     }
 
     /// The kinds that the user has named, unlike those that `all` stands for.
-    pub fn named_kinds(&self) -> Vec<Kind> {
+    pub(crate) fn named_kinds(&self) -> Vec<Kind> {
         self.requests.iter().map(|request| request.kind).collect()
     }
 
     /// The requests of one kind; never empty.
-    pub fn requests_of(&self, kind: Kind) -> Vec<FaultRequest> {
+    pub(crate) fn requests_of(&self, kind: Kind) -> Vec<FaultRequest> {
         let mut requests = self.requests.clone();
         requests.retain(|request| request.kind == kind);
         if requests.is_empty() { vec![kind.into()] } else { requests }
     }
 
-    pub fn requests(&self) -> impl Iterator<Item = FaultRequest> {
+    pub(crate) fn requests(&self) -> impl Iterator<Item = FaultRequest> {
         self.kinds.iter().flat_map(|kind| self.requests_of(*kind))
     }
 

@@ -17,7 +17,7 @@ pub(crate) struct KnownCauses<'a> {
 
 impl KnownCauses<'_> {
     /// The entries of `documented` that apply with these kinds of faults.
-    pub fn documented(&self, faults: &[Kind]) -> Vec<Documented> {
+    pub(crate) fn documented(&self, faults: &[Kind]) -> Vec<Documented> {
         self.description
             .map(|source| source.documented(self.workload, faults, self.nodes))
             .unwrap_or_default()
@@ -25,7 +25,7 @@ impl KnownCauses<'_> {
 
     /// The entry that covers a cause; one that accepts it, if there is a choice. `earlier`: the faults that
     /// have started before it showed. A later one cannot explain it.
-    pub fn entry_for<'a>(
+    pub(crate) fn entry_for<'a>(
         &self,
         cause: &str,
         earlier: impl Iterator<Item = &'a FaultRecord>,

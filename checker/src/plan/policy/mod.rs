@@ -158,7 +158,7 @@ pub(crate) struct LoadRequirements {
 
 impl Policy {
     /// The policy of a run whose schedule is complete.
-    pub fn of(plan: &Plan) -> Policy {
+    pub(crate) fn of(plan: &Plan) -> Policy {
         let profile = plan.target.profile();
         let workload = plan.load.workload;
         let has_maelstrom_nodes = workload.is_of_maelstrom();
@@ -215,38 +215,38 @@ impl Policy {
         }
     }
 
-    pub fn has_client(&self) -> bool {
+    pub(crate) fn has_client(&self) -> bool {
         self.client != ClientKind::Commands
     }
 
-    pub fn is_described(&self) -> bool {
+    pub(crate) fn is_described(&self) -> bool {
         self.client != ClientKind::Quorate
     }
 
-    pub fn has_maelstrom_nodes(&self) -> bool {
+    pub(crate) fn has_maelstrom_nodes(&self) -> bool {
         self.client == ClientKind::Maelstrom
     }
 
-    pub fn is_written(&self) -> bool {
+    pub(crate) fn is_written(&self) -> bool {
         matches!(self.coverage, Coverage::Written { .. })
     }
 
-    pub fn accepts_causes(&self) -> bool {
+    pub(crate) fn accepts_causes(&self) -> bool {
         self.accepted != Accepted::Nothing
     }
 
-    pub fn recovery_ns(&self) -> u64 {
+    pub(crate) fn recovery_ns(&self) -> u64 {
         self.recovery_timeout.as_nanos() as u64
     }
 
     /// The longest allowed outage, while the system claims to survive the active faults.
-    pub fn outage_max_ns(&self) -> u64 {
+    pub(crate) fn outage_max_ns(&self) -> u64 {
         (Duration::from_millis(WORKING_MS) + self.failover * 3 / 2).as_nanos() as u64
     }
 
     /// Whether a node must serve clients while no fault is active. A node that did not serve even
     /// before the first fault, and never since, is taken for a backup.
-    pub fn must_serve(&self, node: u16, availability: &Availability) -> bool {
+    pub(crate) fn must_serve(&self, node: u16, availability: &Availability) -> bool {
         let service = availability.nodes.get(&node).cloned().unwrap_or_default();
         let is_expected = match self.serving {
             // Each node has served before the run.
@@ -260,7 +260,7 @@ impl Policy {
 
     /// Whether a node must accept writes while no fault is active. That is so only in a system that accepted them
     /// at several nodes before the first fault. If it has also refused one, a node may serve only some keys.
-    pub fn must_accept_writes(&self, node: u16, availability: &Availability) -> bool {
+    pub(crate) fn must_accept_writes(&self, node: u16, availability: &Availability) -> bool {
         let Availability { first_writers, writers, had_refused_write, .. } = availability;
         first_writers.len() > 1
             && (first_writers.contains(&node) || (writers.contains(&node) && !had_refused_write))
@@ -346,11 +346,11 @@ impl Probes {
 }
 
 impl FinalOperations {
-    pub fn has_reads(self) -> bool {
+    pub(crate) fn has_reads(self) -> bool {
         matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::ReadsAfter(_))
     }
 
-    pub fn has_writes(self) -> bool {
+    pub(crate) fn has_writes(self) -> bool {
         matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::Writes)
     }
 

@@ -378,14 +378,14 @@ impl Plan {
 
 impl NemesisPlan<'_> {
     /// The built-in kind that `kind` stands for; otherwise `kind` itself.
-    pub fn acts_as(&self, kind: Kind) -> Kind {
+    pub(crate) fn acts_as(&self, kind: Kind) -> Kind {
         self.aliases.get(&kind).copied().unwrap_or(kind)
     }
 }
 
 impl Ending {
     /// Those of the possible endings that the run has.
-    pub fn select(self, possible: Vec<usize>) -> Vec<usize> {
+    pub(crate) fn select(self, possible: Vec<usize>) -> Vec<usize> {
         let index = match self {
             Ending::All => return possible,
             Ending::AtIndex(index) => index as usize % possible.len().max(1),

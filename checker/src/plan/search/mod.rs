@@ -45,7 +45,7 @@ const SURVEY_RATE: u32 = 20;
 
 /// What a search does in its seeds. Benchmarks leave out one at a time, to measure what it adds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum, Serialize)]
-pub enum Technique {
+pub(crate) enum Technique {
     /// Latency, late copies, and partitions that hold packets.
     LateMessages,
     /// Each seed has its own kinds of faults, nodes and load.
@@ -60,7 +60,7 @@ pub enum Technique {
 
 /// The settings that the user has given, and that therefore do not vary.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct Fixed {
+pub(crate) struct Fixed {
     pub nodes: bool,
     pub workload: bool,
     pub keys: bool,
@@ -72,7 +72,7 @@ pub struct Fixed {
 
 /// What the test of a search has beyond that of a run.
 #[derive(Clone, Debug, Serialize)]
-pub struct SearchOptions {
+pub(crate) struct SearchOptions {
     pub fixed: Fixed,
     pub omitted: Vec<Technique>,
 }
@@ -87,7 +87,7 @@ pub(crate) struct SearchPlanner<'a> {
 }
 
 impl<'a> SearchPlanner<'a> {
-    pub fn new(
+    pub(crate) fn new(
         test: &'a Test,
         options: &'a SearchOptions,
         machine: &'a Machine,
@@ -103,7 +103,7 @@ impl<'a> SearchPlanner<'a> {
     }
 
     /// A short run without faults, by default with the usual number of nodes.
-    pub fn trial(&self, nodes: Option<u16>) -> Plan {
+    pub(crate) fn trial(&self, nodes: Option<u16>) -> Plan {
         let mut plan = self.survey_run(nodes.unwrap_or(self.base.target.nodes), TRIAL_RATE);
         self.set_schedule(&mut plan, Schedule::default());
         plan.load.time_limit_ms = TRIAL_MS;
@@ -111,7 +111,7 @@ impl<'a> SearchPlanner<'a> {
     }
 
     /// The run that measures the failover; `None` if no run of this test can.
-    pub fn failover_survey(&self) -> Option<Plan> {
+    pub(crate) fn failover_survey(&self) -> Option<Plan> {
         let profile = self.base.target.profile();
         if self.base.target.nodes < 2
             || !self.base.load.workload.has_clients()
@@ -169,7 +169,7 @@ impl<'a> SearchPlanner<'a> {
     }
 
     /// The run that repeats the first `faults` of `parent`, and then has faults that `seed` draws.
-    pub fn continuation(&self, parent: &Plan, faults: usize, seed: u64) -> Plan {
+    pub(crate) fn continuation(&self, parent: &Plan, faults: usize, seed: u64) -> Plan {
         let style = self.style_of(parent.seed);
         let planner = self.for_seed(parent.seed, style);
         let mut drawn = parent.clone();
@@ -203,7 +203,7 @@ impl<'a> SearchPlanner<'a> {
         self.complete(plan)
     }
 
-    pub fn uses(&self, technique: Technique) -> bool {
+    pub(crate) fn uses(&self, technique: Technique) -> bool {
         // Only a deterministic run repeats up to the moment from which a seed continues.
         let is_possible = technique != Technique::Feedback || self.base.time.is_virtual();
         is_possible && !self.omitted.contains(&technique)

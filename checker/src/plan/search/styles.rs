@@ -75,7 +75,7 @@ pub(crate) enum Style {
 
 impl Style {
     /// Its name in the output and in stored runs.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Style::Storm(Pace::Relay) => "relay",
             Style::Storm(Pace::RestartRelay) => "relay with restarts",
@@ -97,7 +97,7 @@ impl Style {
     }
 
     /// Whether its plan depends on the measured failover. Other seeds can run during the survey.
-    pub fn needs_survey(self) -> bool {
+    pub(crate) fn needs_survey(self) -> bool {
         !matches!(
             self,
             Style::Workload(_) | Style::LongFaults | Style::NarrowLinks | Style::Outages(_)
@@ -114,7 +114,7 @@ impl Style {
 
 impl SearchPlanner<'_> {
     /// The styles of the seeds from 1 on, the cheap ones first; at least one. They do not depend on the survey.
-    pub fn rotation(&self) -> Vec<Style> {
+    pub(crate) fn rotation(&self) -> Vec<Style> {
         use Pace::{Clock, Events, Relay, RestartRelay};
         use Style::{
             CatchUp, Contention, CrashPoints, FailingDisks, FiveNodes, LargeData, LongFaults,
@@ -169,19 +169,19 @@ impl SearchPlanner<'_> {
     }
 
     /// The position of a seed in a rotation of `length` styles.
-    pub fn turn_of(seed: u64, length: usize) -> usize {
+    pub(crate) fn turn_of(seed: u64, length: usize) -> usize {
         (seed.wrapping_sub(1) % length as u64) as usize
     }
 
     /// The workloads of the search, the default first.
-    pub fn workloads(&self) -> Vec<&'static Workload> {
+    pub(crate) fn workloads(&self) -> Vec<&'static Workload> {
         let mut workloads = self.supported_workloads();
         workloads.retain(|workload| self.anomaly_of(workload).is_none());
         workloads
     }
 
     /// A sentence for each workload that the system supports, but that the search leaves out.
-    pub fn omitted_workloads(&self) -> Vec<String> {
+    pub(crate) fn omitted_workloads(&self) -> Vec<String> {
         let omission = |workload: &Workload| {
             let anomaly = self.anomaly_of(workload)?;
             Some(format!("leaving out the workload {}: {anomaly}", workload.name))
@@ -190,7 +190,7 @@ impl SearchPlanner<'_> {
     }
 
     /// Whether five nodes would test more than the usual three.
-    pub fn wants_five_nodes(&self) -> bool {
+    pub(crate) fn wants_five_nodes(&self) -> bool {
         let profile = self.base.target.profile();
         let are_alike = profile.client_nodes.is_none()
             && !self.base.target.has_roles()
@@ -200,7 +200,7 @@ impl SearchPlanner<'_> {
     }
 
     /// The names of the styles that its seeds have, if the survey allows them.
-    pub fn style_names(&self) -> Vec<&'static str> {
+    pub(crate) fn style_names(&self) -> Vec<&'static str> {
         let mut names = Vec::new();
         for style in self.rotation() {
             let is_replaced = matches!(style, Style::FiveNodes(_)) && !self.wants_five_nodes();
@@ -213,7 +213,7 @@ impl SearchPlanner<'_> {
 
     /// The first of `seeds` for each workload. That of the default workload also tests the claims of progress; without
     /// those and without other workloads, any seed will do.
-    pub fn seeds_for_claims(&self, seeds: RangeInclusive<u64>) -> Vec<u64> {
+    pub(crate) fn seeds_for_claims(&self, seeds: RangeInclusive<u64>) -> Vec<u64> {
         let workloads = self.workloads();
         if workloads.len() == 1 && self.base.claims().is_empty() {
             return Vec::new();

@@ -16,7 +16,7 @@ const DIGITS: usize = 16;
 
 impl Test {
     /// `outline`: what this machine runs of the test. `files`: a hash of the files that it names.
-    pub fn id(&self, outline: &Plan, files: &str) -> String {
+    pub(crate) fn id(&self, outline: &Plan, files: &str) -> String {
         let mut plan = self.requested(0);
         plan.faults.requests.sort_by_key(|request| request.kind);
         // The stored form has every option of a run. These keys only name it, or have paths of this machine.

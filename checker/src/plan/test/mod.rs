@@ -39,7 +39,7 @@ pub(crate) struct Test {
 
 /// Fields without a comment are those of [`Faults`] and [`Drawn`].
 #[derive(Clone, Debug)]
-pub enum RequestedFaults {
+pub(crate) enum RequestedFaults {
     Random {
         kinds: Vec<Kind>,
         requests: Vec<FaultRequest>,
@@ -55,7 +55,7 @@ pub enum RequestedFaults {
 
 /// The subcommand whose rules a test follows.
 #[derive(Clone, Debug, serde::Serialize)]
-pub enum Mode {
+pub(crate) enum Mode {
     Run,
     Maelstrom(AsMaelstrom),
     Search(SearchOptions),
@@ -63,19 +63,19 @@ pub enum Mode {
 
 /// The command line of one run: the words before and after its `--seed`, quoted for a shell.
 #[derive(Clone, Debug)]
-pub struct SeedCommand {
+pub(crate) struct SeedCommand {
     pub before: Vec<String>,
     pub after: Vec<String>,
 }
 
 impl Test {
-    pub fn is_search(&self) -> bool {
+    pub(crate) fn is_search(&self) -> bool {
         matches!(self.mode, Mode::Search(_))
     }
 
     /// The plan with all that the user has asked for, whatever a machine allows. It has no schedule, unless
     /// that is written.
-    pub fn requested(&self, seed: u64) -> Plan {
+    pub(crate) fn requested(&self, seed: u64) -> Plan {
         let command = self.command.with_seed(seed);
         if let Some(finding) = &self.finding {
             let order = seed.wrapping_sub(1);
@@ -163,7 +163,7 @@ pub(crate) fn with_schedule_name(error: String, name: Option<&str>) -> String {
 }
 
 impl SeedCommand {
-    pub fn with_seed(&self, seed: u64) -> String {
+    pub(crate) fn with_seed(&self, seed: u64) -> String {
         [&self.before[..], &[format!("--seed {seed}")], &self.after].concat().join(" ")
     }
 }

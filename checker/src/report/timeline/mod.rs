@@ -107,7 +107,7 @@ enum Kind {
 
 impl Timeline {
     /// `None` for a valid run without a record of messages.
-    pub fn of(
+    pub(super) fn of(
         dir: &Path,
         contents: &Contents<'_>,
         payloads: Payloads,

@@ -12,7 +12,7 @@ pub(super) const PAYLOAD_CHARS_MAX: usize = 1_500;
 
 impl Timeline {
     /// Writes one line for each row. `headline`: the verdict with its reason.
-    pub fn write_text(&self, out: &mut impl Write, headline: &str) -> io::Result<()> {
+    pub(crate) fn write_text(&self, out: &mut impl Write, headline: &str) -> io::Result<()> {
         let legend = "Times are seconds of the history. The rows without * are routine, and folded on the page.";
         for line in [headline, legend].into_iter().chain(self.notes.iter().map(String::as_str)) {
             writeln!(out, "# {}", printable(line))?;

@@ -21,41 +21,41 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
-    pub fn new(recorder: Arc<Recorder>) -> Facts {
+    pub(crate) fn new(recorder: Arc<Recorder>) -> Facts {
         Facts { recorder, events: Arc::default() }
     }
 
     /// Records a fact with the present time.
-    pub fn add(&self, fact: Fact) {
+    pub(crate) fn add(&self, fact: Fact) {
         self.add_at(self.recorder.now_ns(), fact);
     }
 
-    pub fn add_at(&self, time_ns: u64, fact: Fact) {
+    pub(crate) fn add_at(&self, time_ns: u64, fact: Fact) {
         lock(&self.events).push(Event { time_ns, fact });
     }
 
     /// Records a fact, unless it is known.
-    pub fn add_once(&self, fact: Fact) {
+    pub(crate) fn add_once(&self, fact: Fact) {
         self.add_once_at(self.recorder.now_ns(), fact);
     }
 
-    pub fn add_once_at(&self, time_ns: u64, fact: Fact) {
+    pub(crate) fn add_once_at(&self, time_ns: u64, fact: Fact) {
         let mut events = lock(&self.events);
         if events.iter().all(|event| event.fact != fact) {
             events.push(Event { time_ns, fact });
         }
     }
 
-    pub fn any(&self, is_wanted: impl Fn(&Fact) -> bool) -> bool {
+    pub(crate) fn any(&self, is_wanted: impl Fn(&Fact) -> bool) -> bool {
         self.latest_ns(is_wanted).is_some()
     }
 
     /// The time of the latest fact that `is_wanted`.
-    pub fn latest_ns(&self, is_wanted: impl Fn(&Fact) -> bool) -> Option<u64> {
+    pub(crate) fn latest_ns(&self, is_wanted: impl Fn(&Fact) -> bool) -> Option<u64> {
         lock(&self.events).iter().rfind(|event| is_wanted(&event.fact)).map(|event| event.time_ns)
     }
 
-    pub fn events(&self) -> Vec<Event> {
+    pub(crate) fn events(&self) -> Vec<Event> {
         lock(&self.events).clone()
     }
 
@@ -80,7 +80,7 @@ impl Facts {
     }
 
     /// Records an event of the nodes: a note in the history, and any other as a fact.
-    pub fn add_node_event(&self, event: NodeEvent, recovery_timeout: Duration) {
+    pub(crate) fn add_node_event(&self, event: NodeEvent, recovery_timeout: Duration) {
         match event {
             NodeEvent::Note(sentence) => self.recorder.note(&sentence),
             NodeEvent::DiskFailed(id, cause) => self.add(Fact::DiskFailed { node: id.0, cause }),

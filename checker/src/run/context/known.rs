@@ -20,7 +20,7 @@ const FRUITLESS_RESTARTS_MAX: u32 = 3;
 pub(crate) struct AcceptedExits(BTreeMap<NodeId, (u64, u32)>);
 
 impl RunContext<'_> {
-    pub fn accepts(&self, cause: &str) -> bool {
+    pub(crate) fn accepts(&self, cause: &str) -> bool {
         self.policy.accepts_causes()
             && self
                 .known_causes
@@ -28,7 +28,7 @@ impl RunContext<'_> {
                 .is_some_and(|entry| entry.accept)
     }
 
-    pub fn cause_of(&self, fact: &Fact) -> String {
+    pub(crate) fn cause_of(&self, fact: &Fact) -> String {
         cause_so_far(
             fact,
             self.policy,
@@ -37,7 +37,7 @@ impl RunContext<'_> {
     }
 
     /// Whether a node has exited that [`RunContext::restart_after_accepted_exits`] leaves down.
-    pub fn has_final_exit(&self) -> bool {
+    pub(crate) fn has_final_exit(&self) -> bool {
         let exits = lock(self.accepted_exits);
         self.nodes
             .ended()
@@ -46,7 +46,7 @@ impl RunContext<'_> {
     }
 
     /// Call it only from the main thread.
-    pub fn restart_after_accepted_exits(&self) -> Result<(), nodes::Error> {
+    pub(crate) fn restart_after_accepted_exits(&self) -> Result<(), nodes::Error> {
         if !self.policy.accepts_causes() {
             return Ok(());
         }

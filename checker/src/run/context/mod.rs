@@ -54,7 +54,7 @@ pub(super) struct RunContext<'a> {
 
 impl RunContext<'_> {
     /// Creates a client. `value_bytes`: the sizes to which it pads its values.
-    pub fn client(
+    pub(super) fn client(
         &self,
         access: &Access,
         value_bytes: Option<RangeInclusive<usize>>,
@@ -67,7 +67,7 @@ impl RunContext<'_> {
     }
 
     /// Creates a client beside those of the load, which starts at `node`.
-    pub fn extra_client(
+    pub(crate) fn extra_client(
         &self,
         node: NodeId,
         is_pinned: bool,
@@ -77,18 +77,18 @@ impl RunContext<'_> {
         self.client(&Access { client, node, is_pinned, timeout }, None)
     }
 
-    pub fn node_count(&self) -> u16 {
+    pub(crate) fn node_count(&self) -> u16 {
         self.nodes.ids().len() as u16
     }
 
     /// The position of a node among all nodes.
-    pub fn index_of(&self, node: NodeId) -> u16 {
+    pub(crate) fn index_of(&self, node: NodeId) -> u16 {
         self.nodes.ids().partition_point(|id| *id < node) as u16
     }
 
     /// Records that the system has stopped working in some way. That ends the load, and no further
     /// fault may blur its traces.
-    pub fn add_failure(&self, fact: Fact) {
+    pub(crate) fn add_failure(&self, fact: Fact) {
         // That may be the cause, so it must come first.
         self.meter.measure();
         starvation::record_if_starved(self, &fact);
@@ -107,23 +107,23 @@ impl RunContext<'_> {
         times.max()?.try_into().ok()
     }
 
-    pub fn has_failure(&self) -> bool {
+    pub(crate) fn has_failure(&self) -> bool {
         self.failed_ns.get().is_some()
     }
 
     /// Records the nodes that have exited, and that no supervisor restarts.
-    pub fn record_exits(&self) {
+    pub(crate) fn record_exits(&self) {
         for (id, status) in self.nodes.ended() {
             self.add_failure(self.exit_of(id, status));
         }
     }
 
-    pub fn exit_of(&self, id: NodeId, status: ExitStatus) -> Fact {
+    pub(crate) fn exit_of(&self, id: NodeId, status: ExitStatus) -> Fact {
         Fact::exit(id, status, self.nodes.log_end(id, Some(status)))
     }
 
     /// Whether the run must end at once, without its final checks. Records the reason.
-    pub fn check_aborted(&self) -> bool {
+    pub(crate) fn check_aborted(&self) -> bool {
         if let Some(exceeded) = self.meter.exceeded() {
             let time = exceeded.since.saturating_duration_since(self.recorder.started());
             let fact = Fact::BudgetExceeded { what: exceeded.to_string() };
@@ -140,12 +140,12 @@ impl RunContext<'_> {
             .any(|fact| matches!(fact, Fact::ProtocolError { .. } | Fact::BudgetExceeded { .. }))
     }
 
-    pub fn has_seen_violation(&self) -> bool {
+    pub(crate) fn has_seen_violation(&self) -> bool {
         self.facts.any(|fact| *fact == Fact::ViolationSeen)
     }
 
     /// Whether a client program may have recorded wrong results.
-    pub fn has_unreliable_client(&self) -> bool {
+    pub(crate) fn has_unreliable_client(&self) -> bool {
         self.nodes.client_mistakes().iter().any(|mistake| mistake.spoils_history)
     }
 }

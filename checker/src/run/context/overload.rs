@@ -14,7 +14,7 @@ pub(crate) struct Overload {
 
 impl Overload {
     /// Takes a sample, unless the time is virtual.
-    pub fn sample(&mut self) {
+    pub(crate) fn sample(&mut self) {
         if !quorate_scheduler::guest::is_scheduled() {
             self.add(&fs::read_to_string("/proc/loadavg").unwrap_or_default());
         }
@@ -28,7 +28,7 @@ impl Overload {
     }
 
     /// A sentence with the remedy, if a machine with this many processors was overloaded.
-    pub fn sentence(&self, processors: usize) -> Option<String> {
+    pub(crate) fn sentence(&self, processors: usize) -> Option<String> {
         let threads = self.sum as f64 / self.count.max(1) as f64;
         (threads > THREADS_MAX * processors as f64).then(|| {
             format!(

@@ -28,7 +28,7 @@ pub(super) struct Comparison {
 
 impl<'a> Original<'a> {
     /// Also warns if a program or a file of that run has changed.
-    pub fn read(dir: &'a Path) -> Original<'a> {
+    pub(super) fn read(dir: &'a Path) -> Original<'a> {
         let calls = Calls::read(dir);
         if let Some(warning) = calls.as_ref().and_then(inputs::warning) {
             print_once(warning);
@@ -36,12 +36,12 @@ impl<'a> Original<'a> {
         Original { dir, calls }
     }
 
-    pub fn violation_ns(&self) -> Option<u64> {
+    pub(crate) fn violation_ns(&self) -> Option<u64> {
         Results::read(self.dir).ok()?.failure_ns()
     }
 
     /// Compares the replay in `dir`, and adds the result to its `calls`.
-    pub fn compare(&self, plan: &Plan, dir: &RunDir, calls: &mut Calls) -> Comparison {
+    pub(super) fn compare(&self, plan: &Plan, dir: &RunDir, calls: &mut Calls) -> Comparison {
         let [then, now] = [&RunDir::at(self.dir), dir].map(|run| inputs::hash(run.history()));
         calls.same_history = Some(now.is_some() && now == then);
         calls.repeated = self

@@ -46,7 +46,7 @@ impl Frozen {
     }
 
     /// Prints how to inspect the nodes, and waits for the user.
-    pub fn hold(self, interrupts: &Interrupts) -> io::Result<()> {
+    pub(crate) fn hold(self, interrupts: &Interrupts) -> io::Result<()> {
         io::stderr().write_all(self.text.as_bytes())?;
         hold::wait_for_user(interrupts, self.is_asked)
     }

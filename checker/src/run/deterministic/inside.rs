@@ -30,8 +30,8 @@ use crate::run::{CopyReport, FailedRun, RunOptions, local};
 use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy, passwords, variables};
 use crate::verdict::record::RunRecord;
 
-pub const SCHEDULE: &str = "schedule";
-pub const GUEST: &str = "guest";
+pub(crate) const SCHEDULE: &str = "schedule";
+pub(crate) const GUEST: &str = "guest";
 
 /// The files in which the guest leaves its result and its messages.
 const SEEN: &str = "seen.json";
@@ -41,7 +41,7 @@ const LOG: &str = "checker.log";
 const OBSTACLE: &str = "obstacle.txt";
 
 #[derive(Args)]
-pub struct ScheduleLine {
+pub(crate) struct ScheduleLine {
     #[arg(long)]
     repeats: Option<PathBuf>,
     #[arg(long)]
@@ -82,7 +82,7 @@ pub(super) struct Seen {
 }
 
 /// Fails with the cause and the remedy if this machine does not allow deterministic runs.
-pub fn probe() -> Result<(), String> {
+pub(crate) fn probe() -> Result<(), String> {
     let start = || {
         let mut command = Command::new(std::env::current_exe()?);
         let mut child =
@@ -102,7 +102,7 @@ pub fn probe() -> Result<(), String> {
 }
 
 /// Runs `checker schedule`: first outside the new namespaces, and then again as their process 1.
-pub fn schedule(line: &ScheduleLine) -> u8 {
+pub(crate) fn schedule(line: &ScheduleLine) -> u8 {
     let ended = if process::id() == 1 { run(line).map(Some) } else { enter().map(|()| None) };
     let Some(ended) = ended.map_err(|error| with_remedy(&error)).transpose() else { return 0 };
     let is_frozen = ended.as_ref().is_ok_and(|ended| ended.summary.frozen.is_some());
@@ -230,7 +230,7 @@ fn print_byte(byte: u8) {
 }
 
 /// Runs `checker guest`. Without the plan of a run, only starts a process on a host.
-pub fn guest() -> Result<(), String> {
+pub(crate) fn guest() -> Result<(), String> {
     if !guest::connect() {
         return Err(String::from(
             "this subcommand is for the scheduler; use `checker run --deterministic`",

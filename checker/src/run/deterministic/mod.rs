@@ -40,7 +40,8 @@ use environment::Environment;
 pub(crate) use frozen::Frozen;
 pub(crate) use inputs::{changed_files, hash as hash_of_file};
 use inside::{Ended, Seen};
-pub use inside::{GUEST, SCHEDULE, ScheduleLine, guest, probe, schedule};
+pub(crate) use inside::{GUEST, SCHEDULE, ScheduleLine, guest};
+pub(crate) use inside::{probe, schedule};
 use watchdog::Waited;
 
 /// The process `checker schedule`. It ends, with all processes of its run, when its input is closed.

@@ -32,12 +32,12 @@ pub(crate) struct FirstFiles(DiskStates);
 
 impl FirstFiles {
     /// `None` if the run needs no such check.
-    pub fn save(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> Option<FirstFiles> {
+    pub(crate) fn save(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> Option<FirstFiles> {
         plan.checks_data_location.then(|| FirstFiles(save_disks(context.nodes)))
     }
 
     /// Call it after the record of the run is complete. It may end all nodes.
-    pub fn is_data_elsewhere(
+    pub(crate) fn is_data_elsewhere(
         &self,
         context: &RunContext<'_>,
         plan: &DiskPlan<'_>,

@@ -23,7 +23,7 @@ pub(crate) struct DiskWatch<'a> {
 }
 
 impl<'a> DiskWatch<'a> {
-    pub fn start(context: &'a RunContext<'a>, plan: &'a DiskPlan<'a>) -> DiskWatch<'a> {
+    pub(crate) fn start(context: &'a RunContext<'a>, plan: &'a DiskPlan<'a>) -> DiskWatch<'a> {
         let RunContext { nodes, recorder, .. } = context;
         let call = Arc::new(OnceLock::new());
         if !plan.copied_crashes.is_empty() {
@@ -40,7 +40,7 @@ impl<'a> DiskWatch<'a> {
     }
 
     /// Kills the node if its disk has stopped. Returns whether it has.
-    pub fn crash_if_stopped(&self) -> bool {
+    pub(crate) fn crash_if_stopped(&self) -> bool {
         let plan = self.plan;
         let RunContext { policy, nodes, recorder, .. } = self.context;
         let Some((last, call)) = plan.final_crash.zip(self.call.get()) else {
@@ -58,7 +58,7 @@ impl<'a> DiskWatch<'a> {
     }
 
     /// Call it after the load. Returns the crash, if it has happened; the final checks start its node.
-    pub fn finish(&self) -> io::Result<Option<InjectedFault>> {
+    pub(crate) fn finish(&self) -> io::Result<Option<InjectedFault>> {
         let plan = self.plan;
         let RunContext { nodes, recorder, .. } = self.context;
         if !plan.copied_crashes.is_empty() {

@@ -20,7 +20,7 @@ pub(super) struct FinalFiles {
 
 impl FinalFiles {
     /// From now on, the run records no event of the nodes.
-    pub fn end_nodes(nodes: &Nodes, dir: &RunDir) -> io::Result<FinalFiles> {
+    pub(crate) fn end_nodes(nodes: &Nodes, dir: &RunDir) -> io::Result<FinalFiles> {
         nodes.set_listener(Box::new(drop));
         let mut logs = Vec::new();
         for id in nodes.ids() {
@@ -31,11 +31,11 @@ impl FinalFiles {
         Ok(FinalFiles { disks: save_disks(nodes), logs })
     }
 
-    pub fn restore_logs(&self) -> io::Result<()> {
+    pub(crate) fn restore_logs(&self) -> io::Result<()> {
         self.logs.iter().try_for_each(|(size_bytes, log)| log.set_len(*size_bytes))
     }
 
-    pub fn restore(&self, nodes: &Nodes) -> io::Result<()> {
+    pub(super) fn restore(&self, nodes: &Nodes) -> io::Result<()> {
         nodes.ids().into_iter().for_each(|id| nodes.discard_process(id));
         self.restore_logs()?;
         restore_disks(nodes, &self.disks)

@@ -26,14 +26,18 @@ pub(super) struct FinalClient<'a> {
 
 impl<'a> FinalClient<'a> {
     /// Creates a client that starts at `node`. Unless it is pinned, it moves on after a failure.
-    pub fn new(checks: &'a FinalChecks<'a>, node: NodeId, is_pinned: bool) -> Result<Self, Error> {
+    pub(super) fn new(
+        checks: &'a FinalChecks<'a>,
+        node: NodeId,
+        is_pinned: bool,
+    ) -> Result<Self, Error> {
         let process = new_process(checks, node, is_pinned)?;
         Ok(FinalClient { checks, node, is_pinned, process, retired: 0, is_client_mistake: false })
     }
 
     /// Performs an operation, and repeats it for a while if a healthy system may fail it.
     /// `request`: creates the operation for each try.
-    pub fn perform(&mut self, request: impl Fn() -> Operation) -> Result<Completion, Error> {
+    pub(super) fn perform(&mut self, request: impl Fn() -> Operation) -> Result<Completion, Error> {
         let policy = self.checks.context.policy;
         let nodes = Vec::from_iter(policy.client_nodes.iter().copied().map(NodeId));
         // A replica that is ready may still have to catch up.
@@ -50,7 +54,7 @@ impl<'a> FinalClient<'a> {
     }
 
     /// Describes the failure of the latest operation.
-    pub fn failure(&self, operation: &Operation, completion: &Completion) -> FinalFailure {
+    pub(super) fn failure(&self, operation: &Operation, completion: &Completion) -> FinalFailure {
         FinalFailure {
             function: operation.function.name.to_string(),
             key: Some(operation.key_name()),

@@ -20,7 +20,7 @@ pub(crate) enum Frozen {
 
 impl Frozen {
     /// Prints how to inspect the nodes. On a terminal, waits until the user presses Enter.
-    pub fn hold(self, interrupts: &Interrupts) -> io::Result<()> {
+    pub(crate) fn hold(self, interrupts: &Interrupts) -> io::Result<()> {
         match self {
             Frozen::Local(cluster) => hold(&cluster.nodes, interrupts),
             Frozen::Scheduled(frozen) => frozen.hold(interrupts),

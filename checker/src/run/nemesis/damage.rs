@@ -14,7 +14,7 @@ pub(super) struct Damage {
 
 impl Damage {
     /// All that these faults may take away, at any time.
-    pub fn of<'a>(faults: impl IntoIterator<Item = &'a Blocked>) -> Damage {
+    pub(super) fn of<'a>(faults: impl IntoIterator<Item = &'a Blocked>) -> Damage {
         let mut damage = Damage::default();
         for blocked in faults {
             damage.down.extend(blocked.nodes.iter().map(|node| node.0));
@@ -24,7 +24,7 @@ impl Damage {
         damage
     }
 
-    pub fn add(&mut self, nodes: &[u16], effect: &Effect) {
+    pub(super) fn add(&mut self, nodes: &[u16], effect: &Effect) {
         if effect.state.is_some() {
             self.down.extend(nodes);
         }
@@ -32,14 +32,14 @@ impl Damage {
     }
 
     /// Whether some member reaches `quorum` members, itself included, in both directions.
-    pub fn leaves(&self, members: &[NodeId], quorum: usize) -> bool {
+    pub(super) fn leaves(&self, members: &[NodeId], quorum: usize) -> bool {
         let reached =
             |one: &NodeId| members.iter().filter(|other| self.connects(one.0, other.0)).count();
         members.iter().any(|one| reached(one) >= quorum)
     }
 
     /// For each part of `nodes` in which all work and reach each other: the nodes outside that part.
-    pub fn losses(&self, nodes: &[NodeId]) -> impl Iterator<Item = Vec<u16>> {
+    pub(super) fn losses(&self, nodes: &[NodeId]) -> impl Iterator<Item = Vec<u16>> {
         nodes.iter().filter_map(|centre| {
             let (left, lost): (Vec<u16>, Vec<u16>) =
                 nodes.iter().map(|node| node.0).partition(|node| self.connects(centre.0, *node));
@@ -50,7 +50,7 @@ impl Damage {
     }
 
     /// Whether no message passes between `lost` and the other `nodes`.
-    pub fn isolates(&self, lost: &[u16], nodes: &[NodeId]) -> bool {
+    pub(crate) fn isolates(&self, lost: &[u16], nodes: &[NodeId]) -> bool {
         let mut left = nodes.iter().map(|node| node.0).filter(|node| !lost.contains(node));
         left.all(|one| {
             lost.iter().all(|other| !self.passes(one, *other) && !self.passes(*other, one))

@@ -61,7 +61,7 @@ struct Active {
 }
 
 impl<'a> FaultLog<'a> {
-    pub fn new(
+    pub(super) fn new(
         plan: &'a NemesisPlan<'a>,
         policy: &'a Policy,
         recorder: &'a Recorder,
@@ -87,7 +87,7 @@ impl<'a> FaultLog<'a> {
         }
     }
 
-    pub fn injected(&self) -> Vec<InjectedFault> {
+    pub(super) fn injected(&self) -> Vec<InjectedFault> {
         let records = self.recorder.fault_records();
         let complete = |(number, injected): (usize, InjectedFault)| {
             let mut record = records[number].clone();
@@ -107,7 +107,7 @@ impl<'a> FaultLog<'a> {
         self.started.clone().into_iter().map(complete).collect()
     }
 
-    pub fn active(&self) -> ActiveFaults {
+    pub(crate) fn active(&self) -> ActiveFaults {
         let fault_of = |active: &Active| &self.started[&active.number].fault;
         let strong = self
             .active
@@ -130,7 +130,7 @@ impl<'a> FaultLog<'a> {
     }
 
     /// The start of the user's command that has delayed a line until `reached_ns`; otherwise that time itself.
-    pub fn before_command(&self, reached_ns: u64) -> u64 {
+    pub(crate) fn before_command(&self, reached_ns: u64) -> u64 {
         let latest = self.active.values().map(|active| active.number).max();
         let Some(number) = latest else { return reached_ns };
         if !self.policy.has_outside_faults {
@@ -146,7 +146,7 @@ impl<'a> FaultLog<'a> {
     }
 
     /// The nodes that are down or paused.
-    pub fn stopped_nodes(&self) -> Vec<u16> {
+    pub(crate) fn stopped_nodes(&self) -> Vec<u16> {
         let stops =
             |effect: &Effect| matches!(effect.state, Some(FaultyState::Down | FaultyState::Paused));
         self.effects()
@@ -157,7 +157,12 @@ impl<'a> FaultLog<'a> {
     }
 
     /// `planned`: the step of the event. `effect`: the first one of a fault that starts.
-    pub fn record(&mut self, Event { step, kind, .. }: Event, planned: &Step, effect: Effect) {
+    pub(super) fn record(
+        &mut self,
+        Event { step, kind, .. }: Event,
+        planned: &Step,
+        effect: Effect,
+    ) {
         match kind {
             EventKind::Started { nodes, links, leader } => {
                 let mut named_links = Vec::new();
@@ -196,7 +201,7 @@ impl<'a> FaultLog<'a> {
     }
 
     /// Starts the next phase of an active fault.
-    pub fn change(&mut self, step: usize, effect: Effect) {
+    pub(super) fn change(&mut self, step: usize, effect: Effect) {
         let had_majority = self.has_majority();
         let (_, before) = self.fault(step).effect().expect("it has a phase");
         let has_new_cut = before.cut != effect.cut;
@@ -218,7 +223,7 @@ impl<'a> FaultLog<'a> {
     }
 
     /// Starts a phase of an active fault without these nodes and their links.
-    pub fn free(&mut self, step: usize, freed: &[u16]) {
+    pub(super) fn free(&mut self, step: usize, freed: &[u16]) {
         let had_majority = self.has_majority();
         let blocked = &mut self.active_mut(step).blocked;
         blocked.nodes.retain(|node| !freed.contains(&node.0));
@@ -244,14 +249,14 @@ impl<'a> FaultLog<'a> {
     }
 
     /// Notes that the heal of a fault starts.
-    pub fn release(&mut self, step: usize) {
+    pub(super) fn release(&mut self, step: usize) {
         self.end_hold(step);
         self.active_mut(step).is_healing = true;
         self.update_claim();
     }
 
     /// Whether the fault of a step has an effect, and the system does not yet serve steadily during it.
-    pub fn lacks_progress(&self, step: usize) -> bool {
+    pub(crate) fn lacks_progress(&self, step: usize) -> bool {
         let Some(id) = self.active.get(&step).and_then(|active| self.counts.get(&active.number))
         else {
             return false;
@@ -262,13 +267,13 @@ impl<'a> FaultLog<'a> {
     }
 
     /// Notes until when nodes may still recover from the healed faults.
-    pub fn set_recovery(&mut self, until_ns: u64) {
+    pub(crate) fn set_recovery(&mut self, until_ns: u64) {
         self.recovering_until_ns = until_ns;
         self.recorder.record(service::Event::RecoversUntil(until_ns));
     }
 
     /// Until when some fault may have kept a node with a leader from applying its decisions.
-    pub fn may_lag_until_ns(&self) -> u64 {
+    pub(crate) fn may_lag_until_ns(&self) -> u64 {
         let slowing = self
             .started
             .values()
@@ -283,7 +288,7 @@ impl<'a> FaultLog<'a> {
     }
 
     /// From now on, no write shows that the system survives the fault of a step.
-    pub fn end_hold(&mut self, step: usize) {
+    pub(crate) fn end_hold(&mut self, step: usize) {
         if self.active.get_mut(&step).is_some_and(|active| std::mem::take(&mut active.is_held)) {
             self.fault(step).held_until_ns = self.recorder.now_ns();
             let Policy { proof, probed_functions, .. } = self.policy;

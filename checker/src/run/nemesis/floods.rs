@@ -26,12 +26,12 @@ pub(super) struct Floods {
 }
 
 impl Floods {
-    pub fn new(window: Duration) -> Floods {
+    pub(super) fn new(window: Duration) -> Floods {
         Floods { window, samples: VecDeque::new() }
     }
 
     /// Takes a sample, if one is due.
-    pub fn sample(&mut self, now: Instant, delivered: impl FnOnce() -> Delivered) {
+    pub(super) fn sample(&mut self, now: Instant, delivered: impl FnOnce() -> Delivered) {
         if self.samples.back().is_none_or(|(time, _)| now - *time >= SAMPLE_INTERVAL) {
             self.samples.retain(|(time, _)| now - *time <= self.window);
             self.samples.push_back((now, delivered()));
@@ -40,7 +40,7 @@ impl Floods {
 
     /// A sentence about the busiest link of `node`, or else of all nodes, if that link is flooded.
     /// `moved_bytes`: the size of all values that clients have written or read.
-    pub fn sentence(&self, node: Option<NodeId>, moved_bytes: u64) -> Option<String> {
+    pub(super) fn sentence(&self, node: Option<NodeId>, moved_bytes: u64) -> Option<String> {
         let (start, before) = self.samples.front()?;
         let (end, after) = self.samples.back()?;
         let (bytes, (from, to)) = after

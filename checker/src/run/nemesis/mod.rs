@@ -76,7 +76,7 @@ pub(super) struct Nemesis<'a> {
 }
 
 impl<'a> Nemesis<'a> {
-    pub fn new(
+    pub(super) fn new(
         context: &'a RunContext<'a>,
         plan: &'a NemesisPlan<'a>,
         disks: &'a DiskPlan<'a>,
@@ -104,7 +104,7 @@ impl<'a> Nemesis<'a> {
 
     /// Executes the schedule, waits for the time limit, and extends the load. Call it in the main
     /// thread, because restarted nodes end with the thread that starts them.
-    pub fn run(&mut self) -> io::Result<()> {
+    pub(super) fn run(&mut self) -> io::Result<()> {
         let result = self.run_faults();
         self.probes = None;
         result
@@ -150,7 +150,7 @@ impl<'a> Nemesis<'a> {
     }
 
     /// The record of the load so far.
-    pub fn load_record(&self) -> LoadRecord {
+    pub(crate) fn load_record(&self) -> LoadRecord {
         let RunContext { load, policy, proxy, recorder, sizes, facts, .. } = self.context;
         let faults = self.recovery.faults.borrow();
         let availability = recorder.availability();

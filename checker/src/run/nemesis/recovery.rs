@@ -68,7 +68,7 @@ pub(super) struct Recovery<'a> {
 }
 
 impl<'a> Recovery<'a> {
-    pub fn new(
+    pub(super) fn new(
         context: &'a RunContext<'a>,
         plan: &'a NemesisPlan<'a>,
         narrator: &'a Narrator,
@@ -90,12 +90,12 @@ impl<'a> Recovery<'a> {
     }
 
     /// Fails if a node could not be restarted.
-    pub fn result(&self) -> io::Result<()> {
+    pub(super) fn result(&self) -> io::Result<()> {
         self.error.get().map_or(Ok(()), |error| Err(io::Error::other(error.clone())))
     }
 
     /// Waits until `time`. Returns `false` if the load ends first.
-    pub fn sleep_until(&self, time: Instant) -> bool {
+    pub(crate) fn sleep_until(&self, time: Instant) -> bool {
         let interval = if self.plan.has_disks
             || self.context.policy.accepts_causes()
             || self.context.nodes.has_supervisor()
@@ -127,7 +127,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Checks a condition at each `interval`. Returns whether it held within `timeout` and the load.
-    pub fn wait_for(
+    pub(super) fn wait_for(
         &self,
         timeout: Duration,
         interval: Duration,
@@ -144,7 +144,7 @@ impl<'a> Recovery<'a> {
 
     /// Reads at the nodes that the load has not reached yet. Only its behaviour before the first fault
     /// distinguishes a backup from a node that a fault has silenced.
-    pub fn read_unused_nodes(&self) {
+    pub(crate) fn read_unused_nodes(&self) {
         let RunContext { policy, recorder, .. } = self.context;
         for &node in &policy.client_nodes {
             let availability = recorder.availability();
@@ -160,7 +160,7 @@ impl<'a> Recovery<'a> {
 
     /// Waits until the system has recovered from all faults so far. Returns whether the next fault may
     /// start.
-    pub fn await_recovery(&self) -> bool {
+    pub(crate) fn await_recovery(&self) -> bool {
         let RunContext { policy, nodes, .. } = self.context;
         // A change may need all other nodes, so further faults could block it forever. The final
         // checks report a change that does not end.
@@ -183,7 +183,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Waits until every node serves again. Returns whether the load continues.
-    pub fn await_every_node(&self) -> bool {
+    pub(crate) fn await_every_node(&self) -> bool {
         if self.trusts_readiness.get() {
             self.await_readiness();
         }
@@ -193,7 +193,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Waits until each present outage has ended, or is recorded as a failure.
-    pub fn await_end_of_outages(&self) {
+    pub(crate) fn await_end_of_outages(&self) {
         let pause = |time| self.sleep_until(Instant::now() + time);
         settling::await_stable_nodes(self.context, &pause);
         self.await_service();
@@ -230,7 +230,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Waits until writes succeed during the fault of a step. If they keep failing, the supervision ends the load.
-    pub fn await_progress(&self, step: usize) {
+    pub(crate) fn await_progress(&self, step: usize) {
         let RunContext { policy, recorder, .. } = self.context;
         if recorder.availability().writes.served > 0 {
             // Clients with long timeouts need more than the recovery timeout to try often enough.
@@ -241,7 +241,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Whether a failed disk or a change of members may keep a node from working.
-    pub fn has_lasting_damage(&self) -> bool {
+    pub(crate) fn has_lasting_damage(&self) -> bool {
         let nodes = self.context.nodes;
         nodes.changing().is_some()
             || !nodes.given_up().is_empty()
@@ -250,7 +250,7 @@ impl<'a> Recovery<'a> {
 
     /// Waits for a write to succeed while links are limited. Records a failure if none does in the recovery
     /// timeout, plus the time in which such a link carries all values that clients have written or read.
-    pub fn await_write_through(&self, bottleneck: Bottleneck) {
+    pub(crate) fn await_write_through(&self, bottleneck: Bottleneck) {
         let RunContext { load, nodes, recorder, .. } = self.context;
         // Reads that return many large values could fill the links, and their sizes are not counted.
         let has_large_reads =
@@ -505,7 +505,7 @@ impl<'a> Recovery<'a> {
         }
     }
 
-    pub fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         self.is_over.load(Ordering::Relaxed) || self.context.has_failure()
     }
 }

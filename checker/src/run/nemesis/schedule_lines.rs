@@ -44,7 +44,7 @@ pub(crate) struct ScheduleLines<'a> {
 }
 
 impl<'a> ScheduleLines<'a> {
-    pub fn new(
+    pub(crate) fn new(
         context: &'a RunContext<'a>,
         seen_values: &'a SeenValues,
         narrator: &'a Narrator,
@@ -53,16 +53,16 @@ impl<'a> ScheduleLines<'a> {
         ScheduleLines { context, seen_values, narrator, leaders, lines: Lines::default() }
     }
 
-    pub fn results(&self) -> &[Observation] {
+    pub(crate) fn results(&self) -> &[Observation] {
         &self.lines.results
     }
 
-    pub fn demand(&self) -> Option<Demand> {
+    pub(crate) fn demand(&self) -> Option<Demand> {
         self.context.recorder.with_service(|service, _| self.lines.demand(service))
     }
 
     /// Polls the pending line. The first call for a line starts that line.
-    pub fn observe(
+    pub(crate) fn observe(
         &mut self,
         number: u32,
         condition: Condition,
@@ -98,12 +98,12 @@ impl<'a> ScheduleLines<'a> {
     }
 
     /// The leader that a line means if the active faults hide it from the checker.
-    pub fn hidden_leader(&self, faults: ActiveFaults) -> Option<NodeId> {
+    pub(crate) fn hidden_leader(&self, faults: ActiveFaults) -> Option<NodeId> {
         if faults.hide_leader { Some(self.lines.earlier_leader()?.0) } else { None }
     }
 
     /// Call it before each change of the faults, and at the end of the load.
-    pub fn end_watches(&mut self, faults: ActiveFaults) {
+    pub(crate) fn end_watches(&mut self, faults: ActiveFaults) {
         for failure in
             self.with_view(faults, |lines, service, view| lines.end_watches(service, view))
         {
@@ -112,12 +112,12 @@ impl<'a> ScheduleLines<'a> {
     }
 
     /// Call it before a fault starts.
-    pub fn note_leader(&mut self) {
+    pub(crate) fn note_leader(&mut self) {
         self.lines.note_leader(self.leaders.current(0));
     }
 
     /// Call this after the last line, because the measurement takes seconds on an overloaded machine.
-    pub fn record_if_starved(&self) {
+    pub(crate) fn record_if_starved(&self) {
         let is_late = |one: &&Observation| {
             one.outcome == LineResult::Failed && one.condition.depends_on_speed()
         };

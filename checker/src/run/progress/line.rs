@@ -59,7 +59,7 @@ pub(super) struct Line {
 impl Line {
     /// `start_ns`: from the moment at which the schedule has reached the line, to that from which the durations of the
     /// faults just above it count. `earlier_leader`: the one before the latest fault.
-    pub fn start(
+    pub(super) fn start(
         number: u32,
         condition: Condition,
         start_ns: Range<u64>,
@@ -94,7 +94,7 @@ impl Line {
     }
 
     /// The probes that the line needs.
-    pub fn demand(&self, service: &Service) -> Option<Demand> {
+    pub(crate) fn demand(&self, service: &Service) -> Option<Demand> {
         let time_ns = service.count(self.count).time_ns;
         let usual = Demand {
             since_ns: time_ns.start,
@@ -121,13 +121,13 @@ impl Line {
     }
 
     /// Whether the status of all nodes must be read before the next poll.
-    pub fn needs_fresh_leader(&self, service: &Service, now_ns: u64) -> bool {
+    pub(crate) fn needs_fresh_leader(&self, service: &Service, now_ns: u64) -> bool {
         matches!(self.condition, Condition::SameLeader { .. })
             && (self.leader.is_none() || now_ns >= service.count(self.count).time_ns.end)
     }
 
     /// Whether the duration of the line has passed. An early failure does not shorten the duration.
-    pub fn is_over(&self, service: &Service, now_ns: u64) -> bool {
+    pub(super) fn is_over(&self, service: &Service, now_ns: u64) -> bool {
         let has_started = self.leader.is_some() || self.condition.function().is_some();
         self.condition.duration_ms().is_none()
             || !has_started
@@ -135,7 +135,7 @@ impl Line {
     }
 
     /// Whether the line has seen a success and no outage, and only waits until each key has had its turn.
-    pub fn awaits_turns(&self, service: &Service, now_ns: u64) -> bool {
+    pub(crate) fn awaits_turns(&self, service: &Service, now_ns: u64) -> bool {
         let count = service.count(self.count);
         let Some(limit_ms) = self.condition.within_ms() else { return false };
         let is_out = |outage: &Outage| {
@@ -147,12 +147,12 @@ impl Line {
             && !service.outages(now_ns, now_ns).iter().any(is_out)
     }
 
-    pub fn stop(&self, service: &mut Service) {
+    pub(super) fn stop(&self, service: &mut Service) {
         service.stop_count(self.count);
     }
 
     /// Returns the result as soon as it is known.
-    pub fn poll(&mut self, service: &mut Service, view: &View<'_>) -> Option<Observation> {
+    pub(super) fn poll(&mut self, service: &mut Service, view: &View<'_>) -> Option<Observation> {
         let count = service.count(self.count);
         let is_due = view.now_ns >= count.time_ns.end;
         let outcome = match self.condition {
@@ -177,7 +177,7 @@ impl Line {
     }
 
     /// The failure of a line that has held, if its fault has caused too long an outage only afterwards.
-    pub fn late_failure(&self, service: &Service, view: &View<'_>) -> Option<Observation> {
+    pub(crate) fn late_failure(&self, service: &Service, view: &View<'_>) -> Option<Observation> {
         let count = service.count(self.count);
         let limit_ns = self.condition.within_ms()? * NS_PER_MS;
         let long = self.long_outages(limit_ns, &count, service, view);

@@ -27,12 +27,12 @@ pub(in crate::run) struct Lines {
 }
 
 impl Lines {
-    pub fn is_pending(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         self.pending.is_some()
     }
 
     /// See [`Line::start`].
-    pub fn start(
+    pub(crate) fn start(
         &mut self,
         number: u32,
         condition: Condition,
@@ -49,29 +49,29 @@ impl Lines {
             Some((Line::start(number, condition, start_ns, leader, service, now_ns), false));
     }
 
-    pub fn demand(&self, service: &Service) -> Option<Demand> {
+    pub(crate) fn demand(&self, service: &Service) -> Option<Demand> {
         self.pending.as_ref()?.0.demand(service)
     }
 
     /// See [`Line::needs_fresh_leader`].
-    pub fn needs_fresh_leader(&self, service: &Service, now_ns: u64) -> bool {
+    pub(crate) fn needs_fresh_leader(&self, service: &Service, now_ns: u64) -> bool {
         self.pending.as_ref().is_some_and(|(line, is_decided)| {
             !is_decided && line.needs_fresh_leader(service, now_ns)
         })
     }
 
     /// See [`Line::awaits_turns`].
-    pub fn awaits_turns(&self, service: &Service, now_ns: u64) -> bool {
+    pub(crate) fn awaits_turns(&self, service: &Service, now_ns: u64) -> bool {
         self.pending.as_ref().is_some_and(|(line, _)| line.awaits_turns(service, now_ns))
     }
 
     /// The latest known leader before a fault.
-    pub fn earlier_leader(&self) -> Option<Leader> {
+    pub(crate) fn earlier_leader(&self) -> Option<Leader> {
         self.earlier_leader
     }
 
     /// Goes on with the pending line. Returns its result when that is new. `has_faults`: whether any is active.
-    pub fn poll(
+    pub(crate) fn poll(
         &mut self,
         has_faults: bool,
         service: &mut Service,
@@ -99,12 +99,12 @@ impl Lines {
     }
 
     /// Call it before a fault starts.
-    pub fn note_leader(&mut self, leader: Option<Leader>) {
+    pub(crate) fn note_leader(&mut self, leader: Option<Leader>) {
         self.earlier_leader = leader.or(self.earlier_leader.take());
     }
 
     /// Call it before the faults change, and at the end of the load. Returns the lines that have failed after all.
-    pub fn end_watches(&mut self, service: &Service, view: &View<'_>) -> Vec<Observation> {
+    pub(crate) fn end_watches(&mut self, service: &Service, view: &View<'_>) -> Vec<Observation> {
         let mut failures = Vec::new();
         for (line, position) in self.watched.drain(..) {
             if let Some(failure) = line.late_failure(service, view) {

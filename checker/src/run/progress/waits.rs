@@ -33,7 +33,7 @@ pub(in crate::run) struct Deadlines {
 
 impl Deadlines {
     /// Whether the recovery timeout has passed since `since_ns`.
-    pub fn is_overdue(self, since_ns: u64) -> bool {
+    pub(crate) fn is_overdue(self, since_ns: u64) -> bool {
         self.now_ns >= since_ns.max(self.restarted_ns) + self.timeout_ns
     }
 }

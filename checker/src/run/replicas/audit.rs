@@ -49,7 +49,7 @@ struct Reader {
 }
 
 impl<'a> Auditor<'a> {
-    pub fn new(context: &'a RunContext<'a>, plan: AuditPlan) -> Auditor<'a> {
+    pub(crate) fn new(context: &'a RunContext<'a>, plan: AuditPlan) -> Auditor<'a> {
         let mut nodes = context.policy.client_nodes.clone();
         let is_pinned = context.policy.serving != Serving::OnlyLeader;
         if !is_pinned {
@@ -60,7 +60,7 @@ impl<'a> Auditor<'a> {
     }
 
     /// Call it while no fault is active.
-    pub fn audit(&mut self) {
+    pub(crate) fn audit(&mut self) {
         let context = self.context;
         let (failover, renews_clients) = match self.plan {
             AuditPlan::ColdKeys => (context.policy.failover, true),

@@ -42,18 +42,18 @@ enum Position {
 
 impl Digests {
     /// Adds the digest in the status of a replica, if it has one.
-    pub fn add_replica(&mut self, id: NodeId, replica: &Replica) {
+    pub(crate) fn add_replica(&mut self, id: NodeId, replica: &Replica) {
         if let Some(value) = &replica.digest {
             self.add(id, Position::Applied(replica.group, replica.applied), value);
         }
     }
 
-    pub fn has_difference(&self) -> bool {
+    pub(crate) fn has_difference(&self) -> bool {
         !self.differences.is_empty()
     }
 
     /// Removes the differences, and returns a fact for each.
-    pub fn take_differences(&mut self) -> Vec<Fact> {
+    pub(crate) fn take_differences(&mut self) -> Vec<Fact> {
         let details = std::mem::take(&mut self.differences).into_iter();
         details.map(|detail| Fact::ReplicasDiffer { detail }).collect()
     }

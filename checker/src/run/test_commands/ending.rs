@@ -17,7 +17,7 @@ use crate::verdict::record::CommandRecord;
 
 impl CommandRunner<'_> {
     /// Ends the commands of the load.
-    pub fn end_running(&self, is_cancelled: &dyn Fn() -> bool) {
+    pub(crate) fn end_running(&self, is_cancelled: &dyn Fn() -> bool) {
         let needs_all = self.endings().iter().any(|index| self.command(*index).kind == Finally);
         if self.of_kinds(&[Eventually]).is_empty() {
             self.await_running(is_cancelled);
@@ -29,14 +29,14 @@ impl CommandRunner<'_> {
     }
 
     /// Whether the ending tests that servers recover by themselves, which a restart would do for them.
-    pub fn forbids_restart(&self) -> bool {
+    pub(crate) fn forbids_restart(&self) -> bool {
         let has_servers = self.commands.host.is_some();
         self.plan.ending != Ending::All
             && has_servers
             && self.endings().iter().any(|index| self.command(*index).kind == Eventually)
     }
 
-    pub fn run_last(&self, is_cancelled: &dyn Fn() -> bool) {
+    pub(crate) fn run_last(&self, is_cancelled: &dyn Fn() -> bool) {
         for index in self.endings() {
             self.run_once(index, is_cancelled);
         }

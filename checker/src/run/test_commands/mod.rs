@@ -91,7 +91,7 @@ impl Drop for EndOnDrop<'_> {
 
 impl<'a> CommandRunner<'a> {
     /// `None` if the system has no commands. `log`: the file for their output.
-    pub fn new(
+    pub(super) fn new(
         plan: CommandsPlan,
         nodes: &'a Nodes,
         recorder: &'a Recorder,
@@ -117,7 +117,7 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Runs one of the `first_` commands. Returns whether the load may start.
-    pub fn run_first(&self, is_cancelled: &dyn Fn() -> bool) -> bool {
+    pub(crate) fn run_first(&self, is_cancelled: &dyn Fn() -> bool) -> bool {
         let chosen = Rng::with_seed(self.plan.seed).choice(self.of_kinds(&[CommandKind::First]));
         let Some(index) = chosen else { return true };
         self.run_once(index, is_cancelled);
@@ -126,7 +126,10 @@ impl<'a> CommandRunner<'a> {
 
     /// Runs drivers and `anytime_` commands beside `phases`, until [`CommandRunner::end_load`]. No command
     /// outlives this call.
-    pub fn drive_during(&self, phases: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
+    pub(crate) fn drive_during(
+        &self,
+        phases: impl FnOnce() -> Result<(), Error>,
+    ) -> Result<(), Error> {
         thread::scope(|scope| {
             let _end = EndOnDrop(self);
             self.start_load(scope).map_err(Error::io("the thread of a command"))?;
@@ -157,18 +160,18 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Waits until no command runs, and starts none until [`CommandRunner::resume`].
-    pub fn pause(&self, is_cancelled: &dyn Fn() -> bool) {
+    pub(super) fn pause(&self, is_cancelled: &dyn Fn() -> bool) {
         self.state().is_paused = true;
         self.await_running(is_cancelled);
     }
 
-    pub fn resume(&self) {
+    pub(super) fn resume(&self) {
         self.state().is_paused = false;
         self.changed.notify_all();
     }
 
     /// Starts no further command of the load.
-    pub fn end_load(&self) {
+    pub(crate) fn end_load(&self) {
         self.state().is_load_over = true;
         self.changed.notify_all();
     }
@@ -183,7 +186,7 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Records the misspelt commands, and returns all programs that are not commands, in words.
-    pub fn report_ignored(&self) -> Vec<String> {
+    pub(crate) fn report_ignored(&self) -> Vec<String> {
         for (name, prefix) in &self.commands.misspelt {
             self.facts
                 .add(Fact::TestCommandMisspelt { name: name.clone(), prefix: prefix.to_string() });
@@ -191,7 +194,7 @@ impl<'a> CommandRunner<'a> {
         self.commands.ignored.iter().map(|name| format!("{name} among the commands")).collect()
     }
 
-    pub fn records(&self) -> Vec<CommandRecord> {
+    pub(super) fn records(&self) -> Vec<CommandRecord> {
         self.state().records.clone()
     }
 

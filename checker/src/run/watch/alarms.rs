@@ -33,7 +33,7 @@ struct Log {
 }
 
 impl Alarms {
-    pub fn new(nodes: &Nodes, words: Vec<String>) -> Alarms {
+    pub(crate) fn new(nodes: &Nodes, words: Vec<String>) -> Alarms {
         let processes = if words.is_empty() { Vec::new() } else { nodes.processes() };
         let logs = processes.into_iter().map(|node| Log {
             node: node.id.0,
@@ -45,17 +45,17 @@ impl Alarms {
     }
 
     /// Whether some node has printed anything, so that an alarm could show; `None` without alarms.
-    pub fn has_log(&self) -> Option<bool> {
+    pub(crate) fn has_log(&self) -> Option<bool> {
         self.logs.iter().map(|log| log.searched_bytes > 0).max()
     }
 
     /// Searches the new lines, and records the first alarm of each cause at each node.
-    pub fn search(&mut self, context: &RunContext<'_>) {
+    pub(crate) fn search(&mut self, context: &RunContext<'_>) {
         self.search_lines(context, false);
     }
 
     /// As [`Alarms::search`], also in a last line that has no end.
-    pub fn search_to_end(&mut self, context: &RunContext<'_>) {
+    pub(crate) fn search_to_end(&mut self, context: &RunContext<'_>) {
         self.search_lines(context, true);
     }
 

@@ -37,13 +37,13 @@ pub(super) struct EarlyCheck {
 impl EarlyCheck {
     /// Prepares to check `file`, the history that the recorder writes. `settings`: how the history is
     /// checked at the end.
-    pub fn new(file: PathBuf, settings: checking::Settings) -> EarlyCheck {
+    pub(super) fn new(file: PathBuf, settings: checking::Settings) -> EarlyCheck {
         let now = Instant::now();
         EarlyCheck { file, settings, created: now, started: now, running: None, next: now + PAUSE }
     }
 
     /// Starts a check if one is due. Returns a violation if one was found. Never waits.
-    pub fn poll(&mut self, recorder: &Recorder) -> Option<String> {
+    pub(super) fn poll(&mut self, recorder: &Recorder) -> Option<String> {
         if let Some(running) = &self.running {
             let found = match running.try_recv() {
                 Err(TryRecvError::Empty) => return None,

@@ -45,7 +45,7 @@ pub(super) struct Watch<'a> {
 }
 
 impl<'a> Watch<'a> {
-    pub fn new(
+    pub(super) fn new(
         context: &'a RunContext<'a>,
         plan: WatchPlan,
         assertions: &'a Assertions,
@@ -64,7 +64,7 @@ impl<'a> Watch<'a> {
     }
 
     /// Returns when the load is over, or must end.
-    pub fn run(
+    pub(super) fn run(
         &mut self,
         interrupts: &Interrupts,
         is_over: &AtomicBool,

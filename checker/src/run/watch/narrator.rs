@@ -74,22 +74,22 @@ enum Topic {
 }
 
 impl Narrator {
-    pub fn new(is_printed: bool, has_groups: bool, only_leader_serves: bool) -> Narrator {
+    pub(crate) fn new(is_printed: bool, has_groups: bool, only_leader_serves: bool) -> Narrator {
         Narrator { is_printed, has_groups, only_leader_serves, state: Mutex::default() }
     }
 
     /// Adds a change of the faults, or another line of the schedule.
-    pub fn add_step(&self, time_ns: u64, text: String) {
+    pub(crate) fn add_step(&self, time_ns: u64, text: String) {
         lock(&self.state).pending.push(Event { time_ns, topic: Topic::Step, text });
     }
 
     /// Adds what a line has measured.
-    pub fn add_result(&self, time_ns: u64, text: String) {
+    pub(crate) fn add_result(&self, time_ns: u64, text: String) {
         lock(&self.state).pending.push(Event { time_ns, topic: Topic::Result, text });
     }
 
     /// Notes that a node has started to claim the lead. `ballot` is empty if the system reports none.
-    pub fn add_leader(&self, time_ns: u64, node: NodeId, group: u64, ballot: &str) {
+    pub(crate) fn add_leader(&self, time_ns: u64, node: NodeId, group: u64, ballot: &str) {
         let state = &mut *lock(&self.state);
         let leaders = state.leaders.entry(group).or_default();
         let leader = (node, ballot.to_string());
@@ -117,17 +117,17 @@ impl Narrator {
     }
 
     /// Returns the lines to print now. Call it often during the load.
-    pub fn poll(&self, recorder: &Recorder) -> Vec<String> {
+    pub(crate) fn poll(&self, recorder: &Recorder) -> Vec<String> {
         if self.is_printed { self.advance(recorder, DELAY_NS) } else { Vec::new() }
     }
 
     /// Returns the remaining lines to print, at the end of the load.
-    pub fn finish(&self, recorder: &Recorder) -> Vec<String> {
+    pub(crate) fn finish(&self, recorder: &Recorder) -> Vec<String> {
         self.advance(recorder, 0)
     }
 
     /// All lines so far.
-    pub fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         lock(&self.state).lines.clone()
     }
 

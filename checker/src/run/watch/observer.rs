@@ -46,12 +46,12 @@ struct State {
 }
 
 impl Leaders {
-    pub fn new(started: Instant, narrator: Option<Arc<Narrator>>) -> Leaders {
+    pub(crate) fn new(started: Instant, narrator: Option<Arc<Narrator>>) -> Leaders {
         Leaders { started, narrator, state: Mutex::default() }
     }
 
     /// Reads the status of all nodes. Returns the leader with the highest ballot, and then with the latest claim.
-    pub fn find(&self, nodes: &Nodes, group: u64) -> Option<NodeId> {
+    pub(crate) fn find(&self, nodes: &Nodes, group: u64) -> Option<NodeId> {
         for id in nodes.ids() {
             self.add(id, Instant::now(), nodes.status(id));
         }
@@ -59,7 +59,7 @@ impl Leaders {
     }
 
     /// The same by the latest readings, with its ballot.
-    pub fn current(&self, group: u64) -> Option<(NodeId, Ballot)> {
+    pub(crate) fn current(&self, group: u64) -> Option<(NodeId, Ballot)> {
         let state = lock(&self.state);
         let claims = state.nodes.iter().filter_map(|(id, known)| {
             let (leads, ballot) = known.groups.get(&group)?;
@@ -109,7 +109,7 @@ pub(crate) struct Observer {
 impl Observer {
     /// Starts to record the claims of the nodes in `file`. If `collects_digests`, also their digests.
     /// Fails if the file, a socket or a thread cannot be created.
-    pub fn start(
+    pub(crate) fn start(
         context: &RunContext<'_>,
         leaders: &Arc<Leaders>,
         collects_digests: bool,
@@ -140,7 +140,7 @@ impl Observer {
     }
 
     /// Stops the observation. Fails if a change could not be written to the file.
-    pub fn finish(mut self) -> io::Result<()> {
+    pub(crate) fn finish(mut self) -> io::Result<()> {
         self.is_over.store(true, Ordering::Relaxed);
         let join = |thread: JoinHandle<_>| thread.join().expect("observers do not panic");
         self.threads.drain(..).for_each(join);

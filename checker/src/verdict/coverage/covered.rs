@@ -53,7 +53,7 @@ pub(crate) struct Covered {
 }
 
 impl Covered {
-    pub fn of_run(policy: &Policy, record: &RunRecord) -> Covered {
+    pub(crate) fn of_run(policy: &Policy, record: &RunRecord) -> Covered {
         let commands = record.commands.iter();
         let drivers = commands.clone().filter(|command| command.kind.is_driver());
         Covered {
@@ -99,7 +99,7 @@ impl Covered {
 
     /// Adds a seed. The order of the seeds does not matter. Only a valid one has tested its load and its faults, because
     /// another may lack its final reads. `wants_faults`: whether a test command counts only in a seed with a fault.
-    pub fn add(&mut self, seed: &Covered, is_valid: bool, wants_faults: bool) {
+    pub(crate) fn add(&mut self, seed: &Covered, is_valid: bool, wants_faults: bool) {
         self.needs_links |= !seed.needs_no_links;
         self.has_driver_succeeded = self.has_driver_succeeded.max(seed.has_driver_succeeded);
         self.has_reached_assertion = self.has_reached_assertion.max(seed.has_reached_assertion);

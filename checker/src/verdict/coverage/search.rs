@@ -33,7 +33,7 @@ pub(crate) struct Requirements {
 }
 
 impl Requirements {
-    pub fn of(outline: &Plan) -> Requirements {
+    pub(crate) fn of(outline: &Plan) -> Requirements {
         let mut usual_kinds = outline.faults.kinds.clone();
         usual_kinds.retain(|kind| kind.is_essential(outline.target.nodes));
         let mut roles = Vec::new();

@@ -118,16 +118,16 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
 }
 
 impl RunResult {
-    pub fn of(verdict: Verdict) -> RunResult {
+    pub(crate) fn of(verdict: Verdict) -> RunResult {
         if verdict == Verdict::Valid { RunResult::Valid } else { RunResult::Other(verdict) }
     }
 
     /// Whether such a run has the exit code 0.
-    pub fn passes(self) -> bool {
+    pub(crate) fn passes(self) -> bool {
         matches!(self, RunResult::Valid | RunResult::Accepted(_))
     }
 
-    pub fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             RunResult::Failed => "failed",
             RunResult::Valid => Verdict::Valid.name(),
@@ -138,15 +138,15 @@ impl RunResult {
     }
 
     /// Whether such a run alone keeps its campaign from being valid.
-    pub fn fails_campaign(self, is_search: bool) -> bool {
+    pub(crate) fn fails_campaign(self, is_search: bool) -> bool {
         self.rule(is_search).is_some()
     }
 
-    pub fn verdict_in_summary(self) -> Verdict {
+    pub(crate) fn verdict_in_summary(self) -> Verdict {
         self.rule(false).map_or(Verdict::Valid, |rule| rule.verdict_of_summary)
     }
 
-    pub fn is_accusation(self) -> bool {
+    pub(crate) fn is_accusation(self) -> bool {
         matches!(self, RunResult::Other(verdict) if verdict.is_accusation())
     }
 
@@ -169,7 +169,7 @@ impl RunResult {
 
 impl Decision {
     /// The decision on several tests together.
-    pub fn of_all(parts: impl IntoIterator<Item = Decision>) -> Decision {
+    pub(crate) fn of_all(parts: impl IntoIterator<Item = Decision>) -> Decision {
         let mut all = Decision { broken: Vec::new(), accepted: None };
         for part in parts {
             all.broken.extend(part.broken);
@@ -180,35 +180,35 @@ impl Decision {
     }
 
     /// The verdict to show in place of *valid*, although the exit code is 0.
-    pub fn accepted(&self) -> Option<Verdict> {
+    pub(crate) fn accepted(&self) -> Option<Verdict> {
         if self.broken.is_empty() { self.accepted } else { None }
     }
 
     /// The verdict of the exit code.
     /// `None` if a failed run prevents a verdict.
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub(crate) fn verdict(&self) -> Option<Verdict> {
         self.broken.first().map_or(Some(Verdict::Valid), |broken| broken.rule.verdict)
     }
 
-    pub fn verdict_of_summary(&self) -> Verdict {
+    pub(crate) fn verdict_of_summary(&self) -> Verdict {
         self.broken.first().map_or(Verdict::Valid, |broken| broken.rule.verdict_of_summary)
     }
 
-    pub fn code(&self) -> u8 {
+    pub(crate) fn code(&self) -> u8 {
         self.verdict().map_or(CHECKER_FAILED, Verdict::code)
     }
 
-    pub fn word(&self) -> &'static str {
+    pub(crate) fn word(&self) -> &'static str {
         self.accepted().or(self.verdict()).map_or("failed", Verdict::name)
     }
 
     /// A sentence for each broken rule that no single run explains, with the name of the rule.
-    pub fn gaps(&self) -> Vec<String> {
+    pub(crate) fn gaps(&self) -> Vec<String> {
         self.broken.iter().filter_map(BrokenRule::sentence).collect()
     }
 
     /// The gaps that explain a vacuous verdict, without those that a text shows in any case.
-    pub fn shown_gaps(&self) -> Vec<String> {
+    pub(crate) fn shown_gaps(&self) -> Vec<String> {
         let is_shown = |broken: &&BrokenRule| match broken.rule {
             rules::INTERRUPTED | rules::SEEDS_MISSING => false,
             rules::BUILD_CHANGED => true,

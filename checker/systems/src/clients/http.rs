@@ -47,7 +47,7 @@ pub(crate) struct Stream {
 impl Stream {
     /// Sends the `first` part of a body that has `rest_bytes` more, and reads the head of the reply.
     /// Fails unless its status is 200.
-    pub fn post(
+    pub(crate) fn post(
         to: SocketAddr,
         path: &str,
         headers: &str,
@@ -72,12 +72,12 @@ impl Stream {
     }
 
     /// Sends the next part of the body.
-    pub fn send(&mut self, part: &str) -> io::Result<()> {
+    pub(crate) fn send(&mut self, part: &str) -> io::Result<()> {
         self.reader.get_mut().write_all(part.as_bytes())
     }
 
     /// Returns the next line; `None` if it is not complete at `deadline`. Fails at the end of the reply.
-    pub fn line(&mut self, deadline: Instant) -> io::Result<Option<Vec<u8>>> {
+    pub(crate) fn line(&mut self, deadline: Instant) -> io::Result<Option<Vec<u8>>> {
         while !self.partial.ends_with(b"\n") {
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {

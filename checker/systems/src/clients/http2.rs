@@ -81,7 +81,7 @@ pub(super) struct Stream {
 
 impl Connection {
     /// Returns the shared connection to a server, and opens it if there is none.
-    pub fn to(address: SocketAddr, timeout: Duration) -> io::Result<Arc<Connection>> {
+    pub(super) fn to(address: SocketAddr, timeout: Duration) -> io::Result<Arc<Connection>> {
         let usable = |shared: &BTreeMap<SocketAddr, Weak<Connection>>| {
             shared.get(&address)?.upgrade().filter(|it| !lock(&it.0.state).is_retired)
         };
@@ -96,7 +96,7 @@ impl Connection {
     }
 
     /// Opens a connection that is not shared.
-    pub fn open(address: SocketAddr, timeout: Duration) -> io::Result<Connection> {
+    pub(super) fn open(address: SocketAddr, timeout: Duration) -> io::Result<Connection> {
         let socket = TcpStream::connect_timeout(&address, timeout)?;
         socket.set_nodelay(true)?;
         socket.set_write_timeout(Some(WRITE_TIMEOUT))?;
@@ -119,7 +119,7 @@ impl Connection {
     }
 
     /// Starts a request. After an error, the server cannot have received its body.
-    pub fn request(self: &Arc<Connection>, headers: &[(&str, &str)]) -> io::Result<Stream> {
+    pub(super) fn request(self: &Arc<Connection>, headers: &[(&str, &str)]) -> io::Result<Stream> {
         let mut block = Vec::new();
         // Literal fields without indexing (RFC 7541, 6.2.2).
         for (name, value) in headers {
@@ -150,7 +150,7 @@ impl Drop for Connection {
 
 impl Stream {
     /// Sends a part of the body. Does nothing if the response has ended.
-    pub fn send(&self, mut body: &[u8], is_last: bool, deadline: Instant) -> io::Result<()> {
+    pub(super) fn send(&self, mut body: &[u8], is_last: bool, deadline: Instant) -> io::Result<()> {
         let inner = &self.connection.0;
         let mut state = lock(&inner.state);
         while !body.is_empty() {
@@ -173,7 +173,7 @@ impl Stream {
     }
 
     /// Returns the next part of the response; `None` if there is none at `deadline`. Fails after the last.
-    pub fn receive(&self, deadline: Instant) -> io::Result<Option<Part>> {
+    pub(super) fn receive(&self, deadline: Instant) -> io::Result<Option<Part>> {
         match self.parts.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             Ok(part) => part.map(Some),
             Err(RecvTimeoutError::Timeout) => Ok(None),
@@ -183,7 +183,7 @@ impl Stream {
 
     /// Lets later requests use a new connection, if the server has sent nothing since this one. After a
     /// partition, TCP would take many seconds to send the lost packets again.
-    pub fn suspect_connection(&self) {
+    pub(crate) fn suspect_connection(&self) {
         let mut state = lock(&self.connection.0.state);
         state.is_retired |= state.last_received < self.opened;
     }

@@ -13,7 +13,7 @@ pub(super) struct KeepAlive {
 
 impl KeepAlive {
     /// Calls `renew` four times per lease. Fails if no thread can be started.
-    pub fn start(mut renew: impl FnMut() + Send + 'static) -> io::Result<KeepAlive> {
+    pub(super) fn start(mut renew: impl FnMut() + Send + 'static) -> io::Result<KeepAlive> {
         let (_until_dropped, dropped) = mpsc::channel();
         thread::Builder::new().spawn(move || {
             while dropped.recv_timeout(LEASE / 4) == Err(RecvTimeoutError::Timeout) {

@@ -76,7 +76,7 @@ impl Reply {
 impl Redis {
     /// Connects to the master that the Sentinel of a node reports. Without a Sentinel, connects to the node, if
     /// that is a master.
-    pub fn connect(node: SocketAddr, timeout: Duration) -> io::Result<Redis> {
+    pub(super) fn connect(node: SocketAddr, timeout: Duration) -> io::Result<Redis> {
         let mut sentinel = match Redis::open(SocketAddr::new(node.ip(), SENTINEL), timeout) {
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 let mut redis = Redis::open(node, timeout)?;

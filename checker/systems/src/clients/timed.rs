@@ -11,13 +11,13 @@ pub(super) struct TimedStream {
 }
 
 impl TimedStream {
-    pub fn new(stream: TcpStream, timeout: Duration) -> io::Result<TimedStream> {
+    pub(super) fn new(stream: TcpStream, timeout: Duration) -> io::Result<TimedStream> {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(timeout))?;
         Ok(TimedStream { stream, timeout })
     }
 
-    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
+    pub(crate) fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.stream.peer_addr()
     }
 }

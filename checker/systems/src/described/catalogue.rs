@@ -67,7 +67,7 @@ pub(super) fn find_by_product_name(name: &str) -> Option<&'static Entry> {
 
 impl Entry {
     /// The contents of the files beside the description, by name.
-    pub fn companions(&self) -> BTreeMap<String, String> {
+    pub(super) fn companions(&self) -> BTreeMap<String, String> {
         self.companions.iter().map(|(name, text)| (name.to_string(), text.to_string())).collect()
     }
 }

@@ -484,18 +484,18 @@ impl Description {
         Ok(())
     }
 
-    pub fn has_store(&self) -> bool {
+    pub(crate) fn has_store(&self) -> bool {
         self.store.is_some()
     }
 
     /// Whether the system has no server: the program of `store` or the commands open its files.
-    pub fn is_embedded(&self) -> bool {
+    pub(super) fn is_embedded(&self) -> bool {
         self.has_store()
             || (matches!(self.client, ClientName::None) && self.commands().next().is_none())
     }
 
     /// The commands of a node, by name.
-    pub fn commands(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(super) fn commands(&self) -> impl Iterator<Item = (&str, &str)> {
         let one = self.run.iter().map(|run| ("run", run.get_ref().as_str()));
         one.chain(self.processes.iter().map(|(name, run)| (name.as_str(), run.get_ref().as_str())))
     }
@@ -512,7 +512,7 @@ impl Description {
 
     /// The words of the client program, each with whether it is a template. A script after `-c` or
     /// `-e` may use braces in its own way, and is a template only if it is a valid one.
-    pub fn client_words(&self) -> impl Iterator<Item = (&str, bool)> {
+    pub(crate) fn client_words(&self) -> impl Iterator<Item = (&str, bool)> {
         let words = match &self.client {
             ClientName::BuiltIn(_) | ClientName::None => &[][..],
             ClientName::Program(words) | ClientName::Store(words) => words,
@@ -524,7 +524,12 @@ impl Description {
     }
 
     /// Extends a shell command of a node so that it finds programs in the directories of `path`.
-    pub fn with_path(&self, names: &Names, node: u16, command: String) -> Result<String, String> {
+    pub(crate) fn with_path(
+        &self,
+        names: &Names,
+        node: u16,
+        command: String,
+    ) -> Result<String, String> {
         let dirs = self.path.iter().map(|dir| names.fill_glob(dir.get_ref(), node));
         let dirs = dirs.collect::<Result<Vec<String>, String>>()?.join(" ");
         Ok(match dirs.is_empty() {
@@ -534,22 +539,22 @@ impl Description {
     }
 
     /// Whether a node serves clients.
-    pub fn serves(&self, node: u16) -> bool {
+    pub(super) fn serves(&self, node: u16) -> bool {
         self.clients.as_ref().is_none_or(|clients| clients.contains(&node))
     }
 
     /// The timeout of an operation, if the description sets it. `is_reader`: whether the client only
     /// reads.
-    pub fn timeout(&self, is_reader: bool) -> Option<Duration> {
+    pub(super) fn timeout(&self, is_reader: bool) -> Option<Duration> {
         let of_reader = self.reader_timeout.or(self.timeout.map(|timeout| timeout / 4.0));
         if is_reader { of_reader } else { self.timeout }.map(Duration::from_secs_f64)
     }
 
-    pub fn command_timeout(&self) -> Option<Duration> {
+    pub(super) fn command_timeout(&self) -> Option<Duration> {
         self.command_timeout.map(Duration::from_secs_f64)
     }
 
-    pub fn start_timeout(&self) -> Option<Duration> {
+    pub(super) fn start_timeout(&self) -> Option<Duration> {
         self.start_timeout.map(Duration::from_secs_f64)
     }
 

@@ -66,7 +66,7 @@ pub use documented::Documented;
 pub(crate) use file_errors::parse_toml;
 pub use new::write_new;
 pub use portable::{Omission, READABLE_BY_ALL, Selection};
-pub use readiness::EARLIER_DATA_ADVICE;
+pub(crate) use readiness::EARLIER_DATA_ADVICE;
 use readiness::Readiness;
 pub(crate) use running::RunningDescribed;
 use template::Names;

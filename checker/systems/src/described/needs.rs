@@ -24,13 +24,13 @@ pub(super) struct Need {
 }
 
 impl Need {
-    pub fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
         [&self.program, &self.python, &self.name, &self.test].into_iter().flatten()
     }
 
     /// Returns the name of the need, and a shell command that succeeds if it is met. `fill`: fills
     /// a template.
-    pub fn name_and_test(
+    pub(crate) fn name_and_test(
         &self,
         fill: impl Fn(&str) -> Result<String, String>,
     ) -> Result<(String, String), String> {

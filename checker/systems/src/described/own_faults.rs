@@ -35,7 +35,7 @@ pub(super) struct OwnFault {
 }
 
 impl OwnFault {
-    pub fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
         [&self.run].into_iter().chain(&self.heal).chain(self.needs.iter().flat_map(Need::templates))
     }
 }

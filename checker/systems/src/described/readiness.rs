@@ -24,7 +24,7 @@ const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
 const CLIENT_TRIES: u32 = 3;
 
 /// What to do about a key that has a value before its first write.
-pub const EARLIER_DATA_ADVICE: &str = "the nodes have data of an earlier run; delete it, and let them keep their files in their working directories";
+pub(crate) const EARLIER_DATA_ADVICE: &str = "the nodes have data of an earlier run; delete it, and let them keep their files in their working directories";
 
 /// The progress of a system towards serving clients.
 #[derive(Default)]
@@ -43,16 +43,16 @@ pub(super) struct Readiness {
 }
 
 impl Readiness {
-    pub fn has_served(&self) -> bool {
+    pub(super) fn has_served(&self) -> bool {
         self.has_served
     }
 
-    pub fn client_advice(&self) -> Option<String> {
+    pub(crate) fn client_advice(&self) -> Option<String> {
         self.client_advice.clone()
     }
 
     /// Checks that a node is ready. Call it for the nodes in ascending order.
-    pub fn check(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
+    pub(super) fn check(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let description = &config.description;
         self.client_advice = None;
         if let Some(init) = description.init.as_ref().filter(|_| !self.is_initialized) {
@@ -102,7 +102,7 @@ impl Readiness {
     }
 
     /// Only the last node waits until some node serves.
-    pub fn read_at_leader(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
+    pub(crate) fn read_at_leader(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let serving = config.serving();
         let mut read = Ok(());
         for other in serving.iter().filter(|_| serving.last() == Some(&id)) {
@@ -114,7 +114,7 @@ impl Readiness {
         read
     }
 
-    pub fn read(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
+    pub(super) fn read(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let timeout = FIRST_TIMEOUT.max(config.description.timeout(false).unwrap_or_default());
         let read = config.probe();
         if !matches!(config.description.client, ClientName::Program(_)) {

@@ -96,7 +96,7 @@ impl Source {
 }
 
 impl RunningDescribed {
-    pub fn new(
+    pub(crate) fn new(
         source: &Source,
         cluster: &RunningCluster,
         site: &Site,

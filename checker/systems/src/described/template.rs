@@ -43,22 +43,22 @@ const FUNCTIONS: [&str; 3] = ["range", "dict", "namespace"];
 
 impl Names {
     /// The host names of all nodes.
-    pub fn names(&self) -> Vec<String> {
+    pub(super) fn names(&self) -> Vec<String> {
         (1..=self.nodes).map(|node| self.name(node)).collect()
     }
 
     /// The host name of a node. In a sandbox, these are n1, n2 and so on, unless the description has others.
-    pub fn name(&self, node: u16) -> String {
+    pub(super) fn name(&self, node: u16) -> String {
         let index = usize::from(node) - 1;
         let name = self.hosts.get(index).map(|(name, _)| name).or(self.hostnames.get(index));
         name.cloned().unwrap_or_else(|| format!("n{node}"))
     }
 
-    pub fn ip(&self, node: u16) -> IpAddr {
+    pub(super) fn ip(&self, node: u16) -> IpAddr {
         self.hosts.get(usize::from(node) - 1).map_or(sandbox::address(node).into(), |(_, ip)| *ip)
     }
 
-    pub fn fill(&self, template: &str, node: u16) -> Result<String, String> {
+    pub(super) fn fill(&self, template: &str, node: u16) -> Result<String, String> {
         self.render(template, node).map_err(|error| {
             let why = error.detail().map_or_else(|| error.kind().to_string(), String::from);
             format!("template {:?} on n{node}: {why}", printable(template))
@@ -67,7 +67,7 @@ impl Names {
 
     /// Fills the template of a directory, and returns one word of the shell in which `*` and
     /// variables keep their meaning. A template with quotes of its own is left as it is.
-    pub fn fill_glob(&self, template: &str, node: u16) -> Result<String, String> {
+    pub(crate) fn fill_glob(&self, template: &str, node: u16) -> Result<String, String> {
         let text = self.fill(template, node)?;
         if template.contains(['\'', '"', '\\', '`', '(']) || template.contains("quote") {
             return Ok(text);
@@ -83,7 +83,7 @@ impl Names {
     }
 
     /// Returns advice if a command pastes a value without `quote`, and the shell would change it.
-    pub fn quoting_advice(&self, command: &str) -> Option<String> {
+    pub(crate) fn quoting_advice(&self, command: &str) -> Option<String> {
         let pasted = command.split("{{").skip(1).filter_map(|rest| rest.split_once("}}"));
         pasted.map(|(name, _)| name.trim()).find_map(|name| {
             let (value, special) = match name {

@@ -37,7 +37,7 @@ pub const LOCAL_READS_ADVICE: &str = "if nodes may serve reads from their own co
     runs then allow all stale reads, and demand that the replicas converge";
 
 impl Promises {
-    pub fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
         [&self.register, &self.append, &self.rw_register, &self.set, &self.queue, &self.counter]
             .into_iter()
             .flatten()

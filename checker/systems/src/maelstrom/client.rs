@@ -55,7 +55,7 @@ const fn any(name: &str) -> Option<Field<'_>> {
 }
 
 impl NodeClient {
-    pub fn new(
+    pub(super) fn new(
         network: Shared,
         highest: SharedOffsets,
         ids: Vec<NodeId>,

@@ -38,7 +38,7 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub fn create(dir: &Path, options: &Options, meter: Meter) -> io::Result<Journal> {
+    pub(super) fn create(dir: &Path, options: &Options, meter: Meter) -> io::Result<Journal> {
         Ok(Journal {
             meter,
             written_bytes: 0,
@@ -51,7 +51,7 @@ impl Journal {
     }
 
     /// Records a new message, and returns its line. `by`: a name of the checker's own.
-    pub fn send(&mut self, by: &str, src: &str, dest: &str, body: &str) -> Vec<u8> {
+    pub(super) fn send(&mut self, by: &str, src: &str, dest: &str, body: &str) -> Vec<u8> {
         let id = self.are_of_clients.len();
         self.are_of_clients.push(src.starts_with('c') || dest.starts_with('c'));
         self.traffic(id).sent += 1;
@@ -66,7 +66,7 @@ impl Journal {
     }
 
     /// Records the arrival of a line that [`Journal::send`] has returned.
-    pub fn deliver(&mut self, line: &[u8]) {
+    pub(super) fn deliver(&mut self, line: &[u8]) {
         let digits = line[r#"{"id":"#.len()..].iter().take_while(|byte| byte.is_ascii_digit());
         let id = digits.fold(0, |id, digit| 10 * id + usize::from(digit - b'0'));
         self.traffic(id).delivered += 1;
@@ -77,7 +77,7 @@ impl Journal {
     }
 
     /// Completes the file so far, and returns the numbers of messages.
-    pub fn counts(&mut self) -> Messages {
+    pub(super) fn counts(&mut self) -> Messages {
         let flushed = self.out.as_mut().map_or(Ok(()), Write::flush);
         self.check(flushed);
         self.counts

@@ -25,7 +25,7 @@ pub(super) struct Message<'a> {
 
 impl Message<'_> {
     /// Fails with the mistake and its remedy.
-    pub fn parse(line: &[u8]) -> Result<Message<'_>, &'static str> {
+    pub(super) fn parse(line: &[u8]) -> Result<Message<'_>, &'static str> {
         let is_object = line.trim_ascii_start().starts_with(b"{");
         match serde_json::from_slice::<Message<'_>>(line) {
             Ok(message) if is_object && message.body.get().starts_with('{') => return Ok(message),

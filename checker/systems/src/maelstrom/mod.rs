@@ -98,7 +98,7 @@ pub(crate) struct Maelstrom {
 
 impl Maelstrom {
     /// Creates the directories and the network. Starts no node.
-    pub fn install(options: Options, site: &Site) -> Result<(Maelstrom, Proxy), Error> {
+    pub(crate) fn install(options: Options, site: &Site) -> Result<(Maelstrom, Proxy), Error> {
         let ids = Vec::from_iter((0..site.nodes).map(|at| NodeId(options.first_id + at)));
         let create = || nodes::create_hosts(&ids, site);
         let sandbox = site.needs_sandbox.then(create).transpose()?;

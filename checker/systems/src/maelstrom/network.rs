@@ -90,7 +90,7 @@ enum Route {
 
 impl Network {
     /// Creates the pipes of all nodes, so that none loses a message because another starts earlier.
-    pub fn new(
+    pub(super) fn new(
         options: &Options,
         site: &Site,
         ids: &[NodeId],
@@ -136,7 +136,7 @@ impl Network {
     }
 
     /// The words that connect the next process of a node. Its first message is `init`.
-    pub fn redirections(&mut self, id: NodeId) -> io::Result<String> {
+    pub(crate) fn redirections(&mut self, id: NodeId) -> io::Result<String> {
         if self.nodes[&id].is_connected {
             self.renew(id)?;
         }
@@ -144,7 +144,7 @@ impl Network {
         Ok(self.pipes[&self.nodes[&id].pipes].redirections())
     }
 
-    pub fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
+    pub(super) fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
         if let Some(protocol_error) = &self.protocol_error {
             return Err(NotReady::Ever(protocol_error.clone()));
         }
@@ -173,7 +173,7 @@ impl Network {
 
     /// Logs what a node has printed to its standard error. Another thread may notice its exit before the
     /// thread of the proxy has read its last lines.
-    pub fn flush_log(&mut self, id: NodeId) {
+    pub(super) fn flush_log(&mut self, id: NodeId) {
         let number = self.nodes[&id].pipes;
         for _ in 0..READS_MAX {
             let Some(pipes) = self.pipes.get_mut(&number) else { return };
@@ -186,7 +186,7 @@ impl Network {
     }
 
     /// Sends the request of a client. Returns the channel for its reply; `None` if the node does not serve.
-    pub fn request(
+    pub(super) fn request(
         &mut self,
         client: u64,
         to: NodeId,
@@ -204,12 +204,12 @@ impl Network {
     }
 
     /// Ends the wait of a client. Returns the id of an earlier request to which it got a reply instead.
-    pub fn give_up(&mut self, client: u64) -> Option<u64> {
+    pub(super) fn give_up(&mut self, client: u64) -> Option<u64> {
         self.requests.remove(&client)?.stray
     }
 
     /// Notes a mistake in a reply.
-    pub fn refuse(&mut self, by: NodeId, kind: &str, reply: &Json, why: &str) {
+    pub(super) fn refuse(&mut self, by: NodeId, kind: &str, reply: &Json, why: &str) {
         let (name, reply) = (node_name(by), excerpt(reply.to_string().as_bytes()));
         self.note_protocol_error(format!("{name} replied to {kind} with {reply}: {why}"));
     }

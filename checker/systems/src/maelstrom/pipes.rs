@@ -49,7 +49,7 @@ pub(super) fn of_token(token: Token) -> (usize, Stream) {
 }
 
 impl Pipes {
-    pub fn create(
+    pub(super) fn create(
         dir: &Path,
         node: NodeId,
         number: usize,
@@ -78,14 +78,14 @@ impl Pipes {
     }
 
     /// The words that connect a command of a shell.
-    pub fn redirections(&self) -> String {
+    pub(crate) fn redirections(&self) -> String {
         let [input, output, error] =
             self.paths.each_ref().map(|path| quoted(&path.to_string_lossy()));
         format!("<{input} >{output} 2>{error}")
     }
 
     /// Adds a line for [`Pipes::flush`]. Returns `false` if too many wait.
-    pub fn push(&mut self, line: &[u8]) -> bool {
+    pub(super) fn push(&mut self, line: &[u8]) -> bool {
         let has_room = self.backlog.len() < BACKLOG_BYTES_MAX;
         if has_room {
             self.backlog.extend(line);
@@ -95,7 +95,7 @@ impl Pipes {
     }
 
     /// Writes as much as the node takes.
-    pub fn flush(&mut self, registry: &Registry) -> io::Result<()> {
+    pub(super) fn flush(&mut self, registry: &Registry) -> io::Result<()> {
         while !self.backlog.is_empty() {
             match (&self.files[0]).write(self.backlog.as_slices().0) {
                 Ok(size_bytes) => drop(self.backlog.drain(..size_bytes)),
@@ -115,7 +115,7 @@ impl Pipes {
 
     /// Reads once. Returns whole lines, and whether more may wait. Call it only after an event: before the node
     /// has opened the pipe, it seems to have ended.
-    pub fn read(&mut self, stream: Stream, buffer: &mut [u8]) -> (Vec<u8>, bool) {
+    pub(super) fn read(&mut self, stream: Stream, buffer: &mut [u8]) -> (Vec<u8>, bool) {
         let partial = &mut self.partial[stream as usize];
         let size_bytes = match (&self.files[stream as usize]).read(buffer) {
             Ok(0) => {
@@ -140,22 +140,22 @@ impl Pipes {
     }
 
     /// Whether a stream has bytes to read, or has ended.
-    pub fn has_event(&self, stream: Stream) -> bool {
+    pub(crate) fn has_event(&self, stream: Stream) -> bool {
         let mut files = [PollFd::new(&self.files[stream as usize], PollFlags::IN)];
         poll(&mut files, Some(&Timespec::default())).is_ok_and(|count| count > 0)
     }
 
     /// The size of the lines that wait for the node.
-    pub fn backlog_bytes(&self) -> usize {
+    pub(crate) fn backlog_bytes(&self) -> usize {
         self.backlog.len()
     }
 
     /// What the node has printed after its last line end.
-    pub fn unfinished(&self) -> &[u8] {
+    pub(super) fn unfinished(&self) -> &[u8] {
         &self.partial[Stream::Output as usize]
     }
 
-    pub fn has_ended(&self, stream: Stream) -> bool {
+    pub(super) fn has_ended(&self, stream: Stream) -> bool {
         self.has_ended[stream as usize]
     }
 

@@ -40,7 +40,13 @@ struct Replica {
 
 impl Services {
     /// Returns the body of the reply. `service`: one of [`NAMES`].
-    pub fn call(&mut self, service: &str, caller: &str, request: &Json, random: &mut Rng) -> Json {
+    pub(super) fn call(
+        &mut self,
+        service: &str,
+        caller: &str,
+        request: &Json,
+        random: &mut Rng,
+    ) -> Json {
         // Texts of JSON are equal only for equal types, and the fields of objects are sorted.
         let key = request["key"].to_string();
         let mut reply = match service {

@@ -41,7 +41,7 @@ pub(super) fn topology(topology: Topology, all: &[NodeId]) -> Json {
 
 impl Stage {
     /// The type and the id of the request whose reply is due.
-    pub fn request(self) -> Option<(&'static str, u64)> {
+    pub(super) fn request(self) -> Option<(&'static str, u64)> {
         match self {
             Stage::AwaitsInit => Some(("init", 1)),
             Stage::AwaitsTopology => Some(("topology", 2)),

@@ -12,7 +12,7 @@ pub(super) enum Topology {
 }
 
 impl Topology {
-    pub const NAMED: [(&str, Topology); 7] = [
+    pub(super) const NAMED: [(&str, Topology); 7] = [
         ("grid", Topology::Grid),
         ("line", Topology::Line),
         ("total", Topology::Total),
@@ -23,7 +23,7 @@ impl Topology {
     ];
 
     /// The positions of the neighbours of the node at the position `at`, of `count` nodes.
-    pub fn neighbours(self, at: usize, count: usize) -> Vec<usize> {
+    pub(super) fn neighbours(self, at: usize, count: usize) -> Vec<usize> {
         let all: Vec<Option<usize>> = match self {
             Topology::Grid => {
                 let side = (count - 1).isqrt() + 1;

@@ -24,7 +24,7 @@ pub(crate) struct QuorateClient {
 
 impl QuorateClient {
     /// Creates a client with a socket of its own. Fails if no socket can be opened.
-    pub fn new(
+    pub(super) fn new(
         cluster: Cluster,
         secret: Option<Secret>,
         timeout: Duration,

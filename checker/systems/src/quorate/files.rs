@@ -12,7 +12,7 @@ pub(super) use crate::nodes::files::{all, cluster, data};
 
 /// Configuration of a Quorate cluster.
 #[derive(Clone, Debug)]
-pub struct ClusterConfig {
+pub(crate) struct ClusterConfig {
     /// The directory for the files of the cluster; must exist.
     pub dir: PathBuf,
     /// The program of a node.

@@ -30,11 +30,11 @@ pub(crate) mod running;
 mod status_client;
 
 use client::QuorateClient;
-pub use files::ClusterConfig;
+pub(crate) use files::ClusterConfig;
 pub(crate) use local::member_refusal;
 pub use local::{LocalCluster, program};
 pub(crate) use operator::{Operator, kv_beside};
-pub use status_client::StatusClient;
+pub(crate) use status_client::StatusClient;
 
 /// A Quorate cluster: its files, its addresses and its hosts.
 pub struct Quorate {

@@ -30,7 +30,7 @@ pub(crate) fn kv_beside(node_program: &Path) -> PathBuf {
 
 impl Operator {
     /// Reads the cluster file, and adds the secret of its nodes to `secrets`, those of a proxy.
-    pub fn new(file: PathBuf, kv: PathBuf, secrets: &Secrets) -> Result<Operator, Error> {
+    pub(crate) fn new(file: PathBuf, kv: PathBuf, secrets: &Secrets) -> Result<Operator, Error> {
         if let (cluster, Some(secret)) = Cluster::load_for_node(&file).map_err(Error::File)? {
             secrets.add(secret.bytes(), cluster.tag());
         }
@@ -39,15 +39,15 @@ impl Operator {
         Ok(Operator { cluster, secret, file, kv, status_client: Mutex::new(status_client) })
     }
 
-    pub fn status(&self, id: NodeId) -> Option<Status> {
+    pub(crate) fn status(&self, id: NodeId) -> Option<Status> {
         lock(&self.status_client).status(id)
     }
 
-    pub fn status_reader(&self) -> io::Result<StatusReader> {
+    pub(crate) fn status_reader(&self) -> io::Result<StatusReader> {
         StatusClient::reader(&self.cluster, self.secret.as_ref())
     }
 
-    pub fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+    pub(crate) fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
         let kv = |timeout_ms: &str, words: [&str; 3]| {
             let mut kv = guard::command(&self.kv)?;
             kv.arg("--cluster").arg(&self.file).args(["--timeout-ms", timeout_ms]).args(words);

@@ -83,7 +83,7 @@ fn not_ready(cause: Cause) -> NotReady {
 }
 
 impl RunningQuorate {
-    pub fn new(file: &Path, running: &RunningCluster) -> Result<RunningQuorate, String> {
+    pub(crate) fn new(file: &Path, running: &RunningCluster) -> Result<RunningQuorate, String> {
         let (mut cluster, secret) = Cluster::load(file).map_err(|error| error.to_string())?;
         for node in &running.nodes {
             if cluster.node(NodeId(node.id)).is_err() {

@@ -13,7 +13,7 @@ use crate::nodes::{Replica, Status, StatusReader};
 const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// A client that requests the status of nodes directly, without the proxy.
-pub struct StatusClient(Client);
+pub(crate) struct StatusClient(Client);
 
 impl StatusClient {
     pub(super) fn new(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<StatusClient> {
@@ -26,7 +26,7 @@ impl StatusClient {
     }
 
     /// Returns the status of a node, or `None` if it does not reply in time.
-    pub fn status(&mut self, id: NodeId) -> Option<Status> {
+    pub(crate) fn status(&mut self, id: NodeId) -> Option<Status> {
         let Outcome::Ok(status) = self.0.status(id) else { return None };
         let status = status::Status::parse(&status)?;
         let replicas = status.groups.into_iter().map(replica).collect();

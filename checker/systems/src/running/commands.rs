@@ -128,7 +128,7 @@ pub(super) fn check_syntax(command: &str) -> Result<(), String> {
 impl ActiveFault {
     /// Runs the first command of a fault. If that fails, it may still have had an effect, so the
     /// second one runs at once. Fails with one line.
-    pub fn start(
+    pub(super) fn start(
         cluster: &RunningCluster,
         kind: Kind,
         node: NodeId,
@@ -146,7 +146,7 @@ impl ActiveFault {
     }
 
     /// Runs the second command. Fails with one line.
-    pub fn heal(mut self) -> Result<(), String> {
+    pub(super) fn heal(mut self) -> Result<(), String> {
         // An error must not quote an older line.
         self.output.copy_to_log();
         drop(self.shell.stdin.take());

@@ -61,7 +61,7 @@ struct Probes {
 
 impl SilenceWatch {
     /// Call it before the command, which stands for `alias`. Fails if no thread or client can be created.
-    pub fn start(
+    pub(super) fn start(
         connector: Arc<dyn Connector>,
         alias: Kind,
         node: NodeId,
@@ -91,11 +91,11 @@ impl SilenceWatch {
         }
     }
 
-    pub fn note_end_of_command(&self) {
+    pub(crate) fn note_end_of_command(&self) {
         lock(&self.probes).command_ended = Some(Instant::now());
     }
 
-    pub fn effect(&self) -> CommandEffect {
+    pub(super) fn effect(&self) -> CommandEffect {
         lock(&self.probes).effect(Instant::now())
     }
 }

@@ -69,7 +69,7 @@ struct GuardedClient {
 impl SpaceGuard {
     /// Watches the nodes until the guard and its clients are dropped. `None` if no node has a limit whose risk
     /// the user has not accepted.
-    pub fn start(
+    pub(super) fn start(
         cluster: &RunningCluster,
         connector: &Arc<dyn Connector>,
     ) -> io::Result<Option<SpaceGuard>> {
@@ -98,7 +98,7 @@ impl SpaceGuard {
     }
 
     /// Returns a client whose writes wait up to `timeout` for space.
-    pub fn guard(&self, client: Box<dyn Client>, timeout: Duration) -> Box<dyn Client> {
+    pub(super) fn guard(&self, client: Box<dyn Client>, timeout: Duration) -> Box<dyn Client> {
         Box::new(GuardedClient { client, usage: self.0.clone(), timeout })
     }
 }

@@ -40,7 +40,7 @@ struct Running {
 }
 
 impl RunningSystem {
-    pub fn new(
+    pub(super) fn new(
         cluster: RunningCluster,
         connector: Box<dyn Connector>,
         mistakes: Arc<Mistakes>,

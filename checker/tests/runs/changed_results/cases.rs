@@ -15,7 +15,7 @@ const HISTORIES: usize = 200;
 const STRANGER: u64 = 99;
 
 /// The objects of all workloads. A lock comes with and without tokens.
-pub const WORKLOADS: [(&str, Object); 20] = [
+pub(super) const WORKLOADS: [(&str, Object); 20] = [
     ("register", Object::Register),
     ("set", Object::Set),
     ("append", Object::List),
@@ -39,7 +39,7 @@ pub const WORKLOADS: [(&str, Object); 20] = [
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Change {
+pub(super) enum Change {
     /// The call finds a key that lacks the latest write.
     Stale,
     /// It finds a key that was never written.
@@ -60,7 +60,7 @@ pub enum Change {
 
 /// What a client learns from a `cas` that finds another value.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Detail {
+pub(super) enum Detail {
     Value,
     WhetherMissing,
     Nothing,
@@ -68,7 +68,7 @@ pub enum Detail {
 
 /// A history with one changed result.
 #[derive(Debug)]
-pub struct Case {
+pub(super) struct Case {
     /// The calls with the outcomes that the system gives.
     pub history: Vec<(Call, Outcome)>,
     /// The position of the changed call.
@@ -83,7 +83,7 @@ pub struct Case {
 }
 
 /// The properties of a client that decide which cases it has.
-pub struct Shape {
+pub(super) struct Shape {
     pub has_numbers: bool,
     pub has_deletes: bool,
     pub detail: Detail,
@@ -96,14 +96,14 @@ impl Change {
         [Change::Stale, Change::Empty, Change::Invented, Change::Repeated, Change::Reordered];
     const OF_REPLIES: [Change; 3] = [Change::BareFailure, Change::WrongValue, Change::WrongType];
 
-    pub fn is_malformed(self) -> bool {
+    pub(super) fn is_malformed(self) -> bool {
         matches!(self, Change::WrongValue | Change::WrongType)
     }
 }
 
 impl Case {
     /// The function of the changed call. A final read has stricter rules than others.
-    pub fn function(&self) -> &'static str {
+    pub(super) fn function(&self) -> &'static str {
         let (call, _) = &self.history[self.at];
         if call.is_final { "final" } else { call.function }
     }
@@ -111,7 +111,7 @@ impl Case {
 
 impl Shape {
     /// Returns one case for each function, change, type of outcome and verdict that occur together.
-    pub fn cases(&self, object: Object, random: &mut Rng) -> Vec<Case> {
+    pub(super) fn cases(&self, object: Object, random: &mut Rng) -> Vec<Case> {
         let of_replies = if self.is_puppet { &Change::OF_REPLIES[..] } else { &[] };
         let mut cases = BTreeMap::new();
         for _ in 0..HISTORIES {

@@ -19,13 +19,13 @@ use super::replies;
 use crate::shared::Project;
 
 /// The file from which `puppet.py` reads its next reply.
-pub const REPLY: &str = "reply.json";
+pub(super) const REPLY: &str = "reply.json";
 
 /// Only a client that hangs is late, even on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A system with its clients, for one workload.
-pub struct Installation<'a> {
+pub(super) struct Installation<'a> {
     /// One client for each process of a lock, and otherwise a single one.
     clients: BTreeMap<u64, Box<dyn Client>>,
     nodes: Nodes,
@@ -37,7 +37,7 @@ pub struct Installation<'a> {
 }
 
 impl<'a> Installation<'a> {
-    pub fn new(
+    pub(super) fn new(
         project: &'a Project,
         subject: &dyn Subject,
         workload: &'static Workload,
@@ -61,14 +61,14 @@ impl<'a> Installation<'a> {
     }
 
     /// Whether a reply has broken the protocol in such a way that no run would be valid.
-    pub fn has_refused_reply(&self) -> bool {
+    pub(super) fn has_refused_reply(&self) -> bool {
         let router = self.nodes.system().features().router;
         router.is_some_and(|router| router.protocol_error().is_some())
             || self.nodes.client_mistakes().iter().any(|mistake| mistake.spoils_history)
     }
 
     /// Writes the history of a case to `file`. Uses `key` and the next key, which must be unused.
-    pub fn record(&mut self, case: &Case, key: usize, file: &Path) {
+    pub(super) fn record(&mut self, case: &Case, key: usize, file: &Path) {
         let mut completions = Vec::new();
         for (at, (call, outcome)) in case.history.iter().enumerate() {
             let completion = if at == case.at {

@@ -9,7 +9,7 @@ const OPENING_BALANCE: i64 = 20;
 
 /// The object behind a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Object {
+pub(super) enum Object {
     Register,
     Set,
     List,
@@ -29,7 +29,7 @@ pub enum Object {
 
 /// An operation without its key.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub(super) struct Call {
     pub process: u64,
     pub function: &'static str,
     /// For a transaction, pairs of a function and a value.
@@ -40,7 +40,7 @@ pub struct Call {
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub enum Outcome {
+pub(super) enum Outcome {
     /// With a null if the function has no result.
     Ok(Json),
     /// A `cas` has found this value, which is null for a missing key. `None`: the reply omits the value.
@@ -50,11 +50,16 @@ pub enum Outcome {
 }
 
 /// The values, elements, transfers, grants or log entries of a key, oldest first.
-pub type State = Vec<Json>;
+pub(super) type State = Vec<Json>;
 
 impl Object {
     /// Draws the calls of a history. `value`: turns a number into a value of the workload.
-    pub fn draw(self, random: &mut Rng, value: fn(u64) -> Json, has_deletes: bool) -> Vec<Call> {
+    pub(super) fn draw(
+        self,
+        random: &mut Rng,
+        value: fn(u64) -> Json,
+        has_deletes: bool,
+    ) -> Vec<Call> {
         let mut calls: Vec<Call> = Vec::new();
         let mut state = State::new();
         let count = random.u64(4..7);
@@ -107,7 +112,7 @@ impl Object {
     }
 
     /// Creates a call that changes the key, unless the object has no state.
-    pub fn write(self, process: u64, value: Json) -> Call {
+    pub(super) fn write(self, process: u64, value: Json) -> Call {
         let (function, argument) = match self {
             Object::Register => ("write", value),
             Object::Set => ("add", value),
@@ -143,7 +148,7 @@ impl Object {
 
     /// Performs a call as a correct system does. `None` if no client would make it: the release of a
     /// lock that its process does not hold.
-    pub fn apply(self, state: &mut State, call: &Call) -> Option<Outcome> {
+    pub(super) fn apply(self, state: &mut State, call: &Call) -> Option<Outcome> {
         let argument = &call.argument;
         let result = match (self, call.function) {
             (Object::Register, "read") => last(state),
@@ -202,7 +207,7 @@ impl Object {
 
     /// Whether some order of the calls respects real time, and allows each outcome. In a log, some poll must
     /// also return the last message.
-    pub fn is_legal(self, history: &[(Call, Outcome)]) -> bool {
+    pub(super) fn is_legal(self, history: &[(Call, Outcome)]) -> bool {
         let results = |function| {
             history.iter().filter_map(move |(call, outcome)| match outcome {
                 Outcome::Ok(result) if call.function == function => Some(result),
@@ -274,7 +279,7 @@ impl Call {
     }
 
     /// Whether a successful reply returns data.
-    pub fn has_result(&self) -> bool {
+    pub(super) fn has_result(&self) -> bool {
         !["write", "cas", "delete", "add", "broadcast", "enqueue", "transfer"]
             .contains(&self.function)
     }

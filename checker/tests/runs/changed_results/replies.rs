@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use super::cases::Change;
 use super::reference::{Call, Outcome};
 
-pub fn operation(workload: &'static Workload, call: &Call, key: usize) -> Operation {
+pub(super) fn operation(workload: &'static Workload, call: &Call, key: usize) -> Operation {
     let argument = match call.function {
         "txn" => steps(workload, &call.argument, key),
         "send" => json!([["send", "0", call.argument]]),
@@ -17,7 +17,7 @@ pub fn operation(workload: &'static Workload, call: &Call, key: usize) -> Operat
 }
 
 /// The fields that `puppet.py` puts into its reply.
-pub fn reply(operation: &Operation, outcome: &Outcome, change: Option<Change>) -> Json {
+pub(super) fn reply(operation: &Operation, outcome: &Outcome, change: Option<Change>) -> Json {
     let is_wrong = change == Some(Change::WrongValue);
     let mut fields = if operation.workload.is_of_maelstrom() {
         reply_of_node(operation, outcome, is_wrong)

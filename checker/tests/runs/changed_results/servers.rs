@@ -7,7 +7,7 @@ use crate::shared::machine;
 use crate::shared::{Project, eventually};
 
 /// A server that ends on drop.
-pub struct Server {
+pub(super) struct Server {
     process: Child,
     pub endpoint: String,
 }
@@ -15,7 +15,7 @@ pub struct Server {
 impl Server {
     /// Runs a shell script that ends with `exec`, and waits until it listens at `$ip` and `$port`.
     /// `port`: the usual one of a client that takes no other. The address belongs to this server alone.
-    pub fn start(project: &Project, script: &str, port: Option<u16>) -> Server {
+    pub(super) fn start(project: &Project, script: &str, port: Option<u16>) -> Server {
         let ip = IpAddr::V4(Ipv4Addr::new(127, fastrand::u8(100..), fastrand::u8(..), 1));
         let free = || TcpListener::bind((ip, 0)).and_then(|listener| listener.local_addr());
         let port = port.unwrap_or_else(|| free().expect("a free port").port());
@@ -42,7 +42,7 @@ impl Drop for Server {
 }
 
 /// Reports a skipped test unless this shell command succeeds, which looks for `what`.
-pub fn has(project: &Project, what: &str, test: &str) -> bool {
+pub(super) fn has(project: &Project, what: &str, test: &str) -> bool {
     let output = project.bash().args(["-c", test]).output().expect("bash starts");
     if !output.status.success() {
         machine::skip(&format!("changed results of {what}, which is not installed"));

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use super::reference::{Call, Workload};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Format {
+pub(super) enum Format {
     Jsonl,
     IndentedJson,
     Edn,
@@ -23,7 +23,7 @@ pub enum Format {
 const TIMEOUT: &str = "context deadline exceeded";
 
 impl Format {
-    pub const ALL: [Format; 11] = [
+    pub(super) const ALL: [Format; 11] = [
         Format::Jsonl,
         Format::IndentedJson,
         Format::Edn,
@@ -38,7 +38,7 @@ impl Format {
     ];
 
     /// `None` if the format cannot express the history.
-    pub fn save(self, workload: Workload, calls: &[Call]) -> Option<String> {
+    pub(super) fn save(self, workload: Workload, calls: &[Call]) -> Option<String> {
         // Only an acquire with a key can return a token.
         let key = (workload == Workload::FencedLock).then_some("k");
         let jepsen = || events(calls, key, jepsen_event).into_iter();

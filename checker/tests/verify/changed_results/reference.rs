@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 /// An operation of a client that performs no other one.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub(super) struct Call {
     pub f: &'static str,
     pub argument: Json,
     pub start: u64,
@@ -15,7 +15,7 @@ pub struct Call {
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Workload {
+pub(super) enum Workload {
     Register,
     Set,
     Counter,
@@ -35,13 +35,13 @@ pub enum Workload {
 const WORDS: [&str; 7] = ["pending", "refused", "error", "timeout", "unknown", "failed", "done"];
 
 impl Call {
-    pub fn has_result(&self) -> bool {
+    pub(super) fn has_result(&self) -> bool {
         !matches!(self.f, "write" | "delete" | "add" | "enqueue" | "release")
     }
 }
 
 impl Workload {
-    pub const ALL: [Workload; 13] = [
+    pub(super) const ALL: [Workload; 13] = [
         Workload::Register,
         Workload::Set,
         Workload::Counter,
@@ -58,7 +58,7 @@ impl Workload {
     ];
 
     /// The options of `checker verify` that its histories need.
-    pub fn options(self) -> &'static str {
+    pub(super) fn options(self) -> &'static str {
         match self {
             // Results of both types, or only nil, do not show the model.
             Workload::Set => "--model set",
@@ -69,12 +69,12 @@ impl Workload {
     }
 
     /// Whether its reads may lack the latest writes. Its calls then neither overlap nor time out.
-    pub fn may_lag(self) -> bool {
+    pub(super) fn may_lag(self) -> bool {
         matches!(self, Workload::Kafka | Workload::Watch)
     }
 
     /// A correct history, with the states that it passes. It starts with a write, and ends with a read.
-    pub fn history(self, random: &mut Rng) -> (Vec<Call>, Vec<Json>) {
+    pub(super) fn history(self, random: &mut Rng) -> (Vec<Call>, Vec<Json>) {
         let mut state = self.initial();
         let mut states = vec![state.clone()];
         let mut calls = Vec::new();
@@ -164,7 +164,7 @@ impl Workload {
     }
 
     /// Changes `state` as a correct system does, and returns its result.
-    pub fn perform(self, state: &mut Json, call: &Call) -> Json {
+    pub(super) fn perform(self, state: &mut Json, call: &Call) -> Json {
         let argument = call.argument.clone();
         let length = state.as_array().map_or(0, Vec::len);
         match (self, call.f) {
@@ -243,7 +243,7 @@ impl Workload {
     }
 
     /// Tries every order. `has_times`: whether an order must respect real time.
-    pub fn is_legal(self, calls: &[Call], has_times: bool) -> bool {
+    pub(super) fn is_legal(self, calls: &[Call], has_times: bool) -> bool {
         self.has_order(&self.initial(), &Vec::from_iter(calls), has_times)
     }
 

@@ -11,11 +11,11 @@ use minijinja::{Environment, UndefinedBehavior, Value, context};
 use serde::Serialize;
 
 /// The module that the page of [`play()`] imports.
-pub const DRAWING_SCRIPT: &str = include_str!("drawing.js");
+pub(crate) const DRAWING_SCRIPT: &str = include_str!("drawing.js");
 
 /// A check with its result, for [`counterexamples`].
 #[derive(Default, Serialize)]
-pub struct Section {
+pub(crate) struct Section {
     pub model: &'static str,
     pub bounds: String,
     pub verdict: String,
@@ -27,7 +27,7 @@ pub struct Section {
 }
 
 impl Section {
-    pub fn of(
+    pub(crate) fn of(
         model: &'static str,
         search: &Search,
         verdict: String,
@@ -47,7 +47,7 @@ impl Section {
 
 /// The page of the explorer. `is_second`: whether another page links to it for its counterexample.
 /// `start`: the address of the path at whose end it starts.
-pub fn explorer(
+pub(crate) fn explorer(
     model: &str,
     search: &Search,
     start: Option<&str>,
@@ -72,7 +72,7 @@ pub fn explorer(
 }
 
 /// The page on which a cluster runs. `start`: the scenario that it opens; none for free play.
-pub fn play(start: Option<&str>) -> String {
+pub(crate) fn play(start: Option<&str>) -> String {
     let title =
         |text: &'static str| text.lines().next().unwrap_or_default().trim_start_matches("# ");
     let variables = context! {
@@ -88,7 +88,7 @@ pub fn play(start: Option<&str>) -> String {
 }
 
 /// One page with the counterexamples of these searches. It needs no other file.
-pub fn counterexamples(searches: &[Section]) -> String {
+pub(crate) fn counterexamples(searches: &[Section]) -> String {
     render(
         "counterexamples.html",
         include_str!("counterexamples.html"),

@@ -12,7 +12,7 @@ use serde::Serialize;
 use std::collections::VecDeque;
 
 #[derive(Clone, Default)]
-pub struct Journal {
+pub(crate) struct Journal {
     /// The number of steps so far.
     steps: u64,
     notes: VecDeque<Note>,
@@ -27,7 +27,7 @@ pub struct Journal {
 
 /// A sentence about an event.
 #[derive(Clone, Serialize)]
-pub struct Note {
+pub(crate) struct Note {
     text: String,
     kind: Kind,
     /// The time of the cluster.
@@ -64,7 +64,7 @@ const COLUMN_PX: usize = 30;
 
 impl Journal {
     /// Records a step, after which the cluster is `cluster`.
-    pub fn add_step(&mut self, step: &Step<'_>, events: &[Event], cluster: &Cluster) {
+    pub(crate) fn add_step(&mut self, step: &Step<'_>, events: &[Event], cluster: &Cluster) {
         self.steps += 1;
         self.lost.clear();
         if !step.command.only_passes_time() {
@@ -81,7 +81,7 @@ impl Journal {
         }
     }
 
-    pub fn notes(&self) -> Vec<Note> {
+    pub(crate) fn notes(&self) -> Vec<Note> {
         self.notes
             .iter()
             .map(|note| Note { is_latest: note.step == self.steps, ..note.clone() })
@@ -89,7 +89,7 @@ impl Journal {
     }
 
     /// The rows as SVG. A message that is older than all of them starts at the top.
-    pub fn diagram(&self, cluster: &Cluster) -> String {
+    pub(crate) fn diagram(&self, cluster: &Cluster) -> String {
         let forgotten = self.row_count - self.rows.len();
         let event = |row: &Row| diagram::Event {
             line: row.line,

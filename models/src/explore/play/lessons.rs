@@ -5,7 +5,7 @@
 //! entry on a majority* does so if a new leader always prefers its own log.
 
 /// The texts, in the order in which to play them.
-pub const LESSONS: [&str; 9] = [
+pub(crate) const LESSONS: [&str; 9] = [
     include_str!("../../../scenarios/lessons/normal_round.txt"),
     include_str!("../../../scenarios/lessons/election.txt"),
     include_str!("../../../scenarios/lessons/split_1_2.txt"),

@@ -9,7 +9,7 @@
 //! ```
 
 mod journal;
-pub mod lessons;
+pub(crate) mod lessons;
 mod position;
 mod replay;
 mod requests;
@@ -17,13 +17,13 @@ mod view;
 
 use crate::scenario::{Failure, Scenario, check};
 use position::{Caption, Positions};
-pub use replay::Replays;
+pub(crate) use replay::Replays;
 use serde::{Deserialize, Serialize};
 use view::View;
 
 /// What the page wants to see.
 #[derive(Deserialize)]
-pub struct Request {
+pub(crate) struct Request {
     text: String,
     /// The number of steps that are done; none for the start.
     at: Option<usize>,
@@ -33,7 +33,7 @@ pub struct Request {
 
 /// A scenario at a position.
 #[derive(Serialize)]
-pub struct Frame {
+pub(crate) struct Frame {
     /// The scenario, without its traces.
     text: String,
     title: String,
@@ -58,14 +58,14 @@ const OWN_PATH: &str = "# Click a link to cut or heal it, or a button of a node.
 Play runs the cluster, and Step shows one step. New to Paxos? Choose the first lesson above.";
 
 /// The scenario of a cluster with a leader, and a client that can write.
-pub fn free_play(nodes: u16) -> String {
+pub(crate) fn free_play(nodes: u16) -> String {
     format!(
         "# Free play\ngiven cluster {nodes}; elect n1; settle; open c1 n1; settle; wait 4\n{OWN_PATH}\n"
     )
 }
 
 /// Answers a request. The error is one line, and leaves the page as it was.
-pub fn frame(request: &Request, replays: &mut Replays) -> Result<Frame, String> {
+pub(crate) fn frame(request: &Request, replays: &mut Replays) -> Result<Frame, String> {
     let mut scenario = Scenario::parse(&request.text).map_err(|wrong| wrong.to_string())?;
     let mut wanted = position::clamped(&scenario, request.at);
     if let Some(command) = &request.command {
@@ -99,7 +99,7 @@ pub fn frame(request: &Request, replays: &mut Replays) -> Result<Frame, String> 
 }
 
 /// The scenario with its traces, as a file that `models scenario` runs.
-pub fn saved(text: &str) -> Result<String, String> {
+pub(crate) fn saved(text: &str) -> Result<String, String> {
     let scenario = Scenario::parse(text).map_err(|wrong| wrong.to_string())?;
     Ok(check::trace(&scenario).text)
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 /// The positions to which the buttons lead; none where a button has no effect.
 #[derive(Serialize)]
-pub struct Positions {
+pub(super) struct Positions {
     start: usize,
     end: usize,
     previous: Option<usize>,
@@ -17,7 +17,7 @@ pub struct Positions {
 }
 
 #[derive(Serialize)]
-pub struct Caption {
+pub(super) struct Caption {
     text: String,
     /// Its number from 1, and the number of all captions.
     number: usize,
@@ -31,7 +31,7 @@ pub struct Caption {
 
 /// A line with commands.
 #[derive(Serialize)]
-pub struct PathLine {
+pub(super) struct PathLine {
     text: String,
     /// The position after it.
     end: usize,
@@ -42,12 +42,12 @@ pub struct PathLine {
 const PATH_LINES_MAX: usize = 100;
 
 /// The first stop from `at` on.
-pub fn clamped(scenario: &Scenario, at: Option<usize>) -> usize {
+pub(super) fn clamped(scenario: &Scenario, at: Option<usize>) -> usize {
     let end = scenario.step_count();
     (at.unwrap_or(0).max(1)..end).find(|at| !scenario.step(*at).is_given).unwrap_or(end)
 }
 
-pub fn title(scenario: &Scenario) -> &str {
+pub(super) fn title(scenario: &Scenario) -> &str {
     scenario
         .lines()
         .iter()
@@ -56,7 +56,7 @@ pub fn title(scenario: &Scenario) -> &str {
         .unwrap_or("")
 }
 
-pub fn path(scenario: &Scenario, at: usize) -> Vec<PathLine> {
+pub(super) fn path(scenario: &Scenario, at: usize) -> Vec<PathLine> {
     let lines = scenario.lines();
     let ends = lines.iter().skip(1).map(|line| line.first_step).chain([scenario.step_count()]);
     let with_steps =
@@ -75,7 +75,7 @@ pub fn path(scenario: &Scenario, at: usize) -> Vec<PathLine> {
 }
 
 impl Positions {
-    pub fn around(scenario: &Scenario, at: usize) -> Positions {
+    pub(super) fn around(scenario: &Scenario, at: usize) -> Positions {
         let end = scenario.step_count();
         Positions {
             start: clamped(scenario, None),
@@ -87,7 +87,7 @@ impl Positions {
 }
 
 impl Caption {
-    pub fn at(scenario: &Scenario, at: usize) -> Caption {
+    pub(super) fn at(scenario: &Scenario, at: usize) -> Caption {
         let all = captions(scenario);
         let number = all.partition_point(|(start, _)| *start <= at);
         let start_of = |number: Option<usize>| Some(all.get(number?.checked_sub(1)?)?.0);

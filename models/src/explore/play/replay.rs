@@ -9,7 +9,7 @@ use std::mem;
 
 /// A cluster after the first steps of a scenario.
 #[derive(Clone)]
-pub struct Replay {
+pub(crate) struct Replay {
     pub done: usize,
     /// A hash of those steps.
     hash: u64,
@@ -19,7 +19,7 @@ pub struct Replay {
 
 /// The cache. In both queues, the oldest replay leaves first.
 #[derive(Default)]
-pub struct Replays {
+pub(crate) struct Replays {
     /// The latest results, from which time goes on.
     recent: VecDeque<Replay>,
     /// The replays after every [`CHECKPOINT_STEPS`], from which a user goes back.
@@ -33,7 +33,7 @@ const CHECKPOINT_STEPS: usize = 100;
 impl Replays {
     /// Runs `wanted` steps, or those before the first that fails. The replay is none if that is the
     /// first.
-    pub fn until(
+    pub(crate) fn until(
         &mut self,
         scenario: &Scenario,
         wanted: usize,
@@ -82,7 +82,7 @@ impl Replays {
 }
 
 /// Appends an item, and removes the oldest if there are more than `length_max`.
-pub fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, length_max: usize) {
+pub(super) fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, length_max: usize) {
     if queue.len() == length_max {
         queue.pop_front();
     }

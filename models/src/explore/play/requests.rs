@@ -5,7 +5,7 @@ use quorate_core::kv::{Reply, Store};
 use quorate_core::protocol::{Ballot, Body, Index, NodeId, Replica};
 
 /// What has become of a request, and why.
-pub fn fate_text(asked: &Asked, cluster: &Cluster) -> String {
+pub(super) fn fate_text(asked: &Asked, cluster: &Cluster) -> String {
     let node = asked.node;
     let is_write = matches!(asked.body(), Body::Write(_));
     let unknown =
@@ -89,6 +89,6 @@ fn prospect(leader: NodeId, ballot: Ballot, voters: &[NodeId], cluster: &Cluster
     }
 }
 
-pub fn voters(replica: &Replica<Store>) -> impl Iterator<Item = NodeId> {
+pub(super) fn voters(replica: &Replica<Store>) -> impl Iterator<Item = NodeId> {
     replica.config().members.list().iter().filter(|member| member.votes).map(|member| member.node)
 }

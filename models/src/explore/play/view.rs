@@ -12,7 +12,7 @@ use quorate_terminal::counted;
 use serde::Serialize;
 
 #[derive(Serialize)]
-pub struct View {
+pub(super) struct View {
     tick: u64,
     /// The positions of the columns of all logs.
     positions: Vec<u64>,
@@ -106,7 +106,7 @@ const MESSAGES_MAX: usize = 200;
 const REQUESTS_MAX: usize = 30;
 
 impl View {
-    pub fn of(cluster: &Cluster, journal: &Journal) -> View {
+    pub(super) fn of(cluster: &Cluster, journal: &Journal) -> View {
         let end = cluster.nodes.iter().map(|node| log_of(node).0.accepted().0).max().unwrap_or(0);
         let positions = Vec::from_iter(end.saturating_sub(POSITIONS_MAX)..end);
         let asked = &cluster.clients.asked;
@@ -211,7 +211,7 @@ fn entry_view(node: &ScenarioNode, index: Index) -> Option<EntryView> {
 }
 
 /// An entry without its session or its members.
-pub fn short_entry_text(entry: &[u8]) -> String {
+pub(super) fn short_entry_text(entry: &[u8]) -> String {
     match (Roster::of_entry(entry), Command::decode(entry)) {
         (Some(roster), _) => format!("roster {}", roster.number),
         (None, Ok(command)) => command.operation.to_string(),

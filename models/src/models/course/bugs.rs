@@ -7,7 +7,7 @@ use stateright::Model;
 use std::mem::discriminant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
-pub enum Bug {
+pub(crate) enum Bug {
     /// A promise leaves out entries that the new leader lacks
     Suffix,
     /// A leader does not record the round in which it accepts its own log
@@ -17,9 +17,9 @@ pub enum Bug {
 }
 
 impl Bug {
-    pub const ALL: [Bug; 3] = [Bug::Suffix, Bug::Round, Bug::Index];
+    pub(crate) const ALL: [Bug; 3] = [Bug::Suffix, Bug::Round, Bug::Index];
 
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         ["suffix", "round", "index"][self as usize]
     }
 
@@ -44,7 +44,7 @@ impl Bug {
 
 impl Repairs {
     /// The protocol that has exactly these bugs.
-    pub fn without(bugs: &[Bug]) -> Repairs {
+    pub(super) fn without(bugs: &[Bug]) -> Repairs {
         let [promise_suffix, accepted_round, indexed_accept] =
             Bug::ALL.map(|bug| !bugs.contains(&bug));
         Repairs { promise_suffix, accepted_round, indexed_accept }

@@ -5,7 +5,7 @@ use crate::cluster::{Addressed, Network, Shared};
 
 /// A message with its sender and receiver.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Envelope {
+pub(crate) struct Envelope {
     pub from: Pid,
     pub to: Pid,
     pub message: Message,
@@ -19,7 +19,7 @@ impl Addressed for Envelope {
 
 /// The links of all processes, with their messages.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub enum Links {
+pub(super) enum Links {
     /// Each message arrives once, in the order of sending. The list is sorted by link, and then in that order.
     Fifo(Vec<Shared<Envelope>>),
     /// Messages may be lost and reordered, and duplicated within the budget.
@@ -33,7 +33,7 @@ impl Envelope {
 }
 
 impl Links {
-    pub fn send(&mut self, envelope: Shared<Envelope>) {
+    pub(super) fn send(&mut self, envelope: Shared<Envelope>) {
         match self {
             Links::Fifo(queued) => {
                 let end = queued.partition_point(|other| other.link() <= envelope.link());
@@ -44,7 +44,7 @@ impl Links {
     }
 
     /// Returns the messages that may arrive next, and whether each has arrived before.
-    pub fn arrivals(&self) -> Vec<(Shared<Envelope>, bool)> {
+    pub(super) fn arrivals(&self) -> Vec<(Shared<Envelope>, bool)> {
         match self {
             Links::Fifo(queued) => {
                 let queues = queued.chunk_by(|one, other| one.link() == other.link());
@@ -57,7 +57,7 @@ impl Links {
     }
 
     /// Whether a message may arrive. This includes datagrams that have arrived before.
-    pub fn holds(&self, envelope: &Shared<Envelope>) -> bool {
+    pub(super) fn holds(&self, envelope: &Shared<Envelope>) -> bool {
         match self {
             Links::Fifo(queued) => queued.contains(envelope),
             Links::Datagrams(network) => network.get(envelope).is_some(),
@@ -65,7 +65,7 @@ impl Links {
     }
 
     /// Removes a message, or marks it as arrived. Returns whether it has arrived before.
-    pub fn arrive(&mut self, envelope: &Shared<Envelope>) -> bool {
+    pub(super) fn arrive(&mut self, envelope: &Shared<Envelope>) -> bool {
         match self {
             Links::Fifo(queued) => {
                 queued.remove(queued.partition_point(|other| other.link() < envelope.link()));
@@ -80,7 +80,7 @@ impl Links {
     }
 
     /// Drops the messages to a crashed process.
-    pub fn forget(&mut self, pid: Pid) {
+    pub(super) fn forget(&mut self, pid: Pid) {
         if let Links::Fifo(queued) = self {
             queued.retain(|envelope| envelope.to != pid);
         }

@@ -8,8 +8,8 @@ mod links;
 mod process;
 mod searches;
 
-pub use bugs::Bug;
-pub use searches::searches;
+pub(crate) use bugs::Bug;
+pub(crate) use searches::searches;
 
 use crate::cluster::reductions::Reductions;
 use crate::cluster::{Budget, Shared};
@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// That protocol, within bounds.
 #[derive(Clone)]
-pub struct Course {
+pub(crate) struct Course {
     /// The words for its version of the protocol, with which its bounds start.
     pub version: String,
     pub bugs: Vec<Bug>,
@@ -36,13 +36,13 @@ pub struct Course {
 }
 
 /// A process after an action, with the messages that it has sent.
-pub struct Transition {
+pub(crate) struct Transition {
     process: Shared<Process>,
     sent: Vec<Shared<Envelope>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct State {
+pub(crate) struct State {
     processes: [Option<Shared<Process>>; PROCESSES.len()],
     links: Links,
     left: Budget,
@@ -53,7 +53,7 @@ pub struct State {
 }
 
 #[derive(Clone, PartialEq, Hash)]
-pub enum Action {
+pub(crate) enum Action {
     Elect(Pid),
     Propose(Pid),
     Deliver(Shared<Envelope>),
@@ -61,7 +61,7 @@ pub enum Action {
 }
 
 /// The safety property of consensus.
-pub const AGREEMENT: &str = "a decided command is never decided differently";
+pub(crate) const AGREEMENT: &str = "a decided command is never decided differently";
 
 impl Model for Course {
     type State = State;

@@ -8,14 +8,14 @@
 
 use std::collections::BTreeMap;
 
-pub type Pid = u8;
+pub(super) type Pid = u8;
 /// A round. The election never returns the same round twice.
-pub type Round = u8;
-pub type Command = char;
+pub(super) type Round = u8;
+pub(super) type Command = char;
 
 /// The faults of the published protocol that are repaired.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Repairs {
+pub(super) struct Repairs {
     /// A promise contains the follower's entries after the leader's decided length, and the
     /// follower's decided length. With the bug, it contains the entries after the
     /// follower's decided length, and returns the leader's.
@@ -30,7 +30,7 @@ pub struct Repairs {
 
 /// A message between processes.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub enum Message {
+pub(crate) enum Message {
     Prepare { n: Round, l_d: usize, n_a: Round },
     Promise { n: Round, n_a: Round, suffix: Vec<Command>, l_d: usize },
     AcceptSync { n: Round, suffix: Vec<Command>, l_d: usize },
@@ -41,14 +41,14 @@ pub enum Message {
 
 /// The phase of a process. The other half of its state is its role.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Phase {
+pub(super) enum Phase {
     Unknown,
     Prepare,
     Accept,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Process {
+pub(super) struct Process {
     pub pid: Pid,
     pub leads: bool,
     pub phase: Phase,
@@ -64,9 +64,9 @@ pub struct Process {
     lc: usize,
 }
 
-pub type Sends = Vec<(Pid, Message)>;
+pub(super) type Sends = Vec<(Pid, Message)>;
 
-pub const PROCESSES: [Pid; 3] = [1, 2, 3];
+pub(super) const PROCESSES: [Pid; 3] = [1, 2, 3];
 const QUORUM: usize = 2;
 
 fn suffix(sequence: &[Command], from: usize) -> Vec<Command> {
@@ -78,7 +78,7 @@ fn prefix(sequence: &[Command], to: usize) -> Vec<Command> {
 }
 
 impl Process {
-    pub fn new(pid: Pid) -> Process {
+    pub(super) fn new(pid: Pid) -> Process {
         Process {
             pid,
             leads: false,
@@ -97,13 +97,13 @@ impl Process {
     }
 
     /// The decided commands that are still in the accepted sequence.
-    pub fn decided(&self) -> &[Command] {
+    pub(super) fn decided(&self) -> &[Command] {
         &self.v_a[..self.l_d.min(self.v_a.len())]
     }
 
     /// Handles ⟨ble, Leader | self, n⟩ of the published pseudocode: this process is elected in
     /// round n.
-    pub fn leader(&mut self, n: Round, sends: &mut Sends) {
+    pub(super) fn leader(&mut self, n: Round, sends: &mut Sends) {
         if n <= self.n_l || n <= self.n_prom {
             return;
         }
@@ -120,7 +120,7 @@ impl Process {
     }
 
     /// Handles ⟨sc, Propose | C⟩ of the published pseudocode: a client proposes a command.
-    pub fn propose(&mut self, command: Command, sends: &mut Sends) {
+    pub(super) fn propose(&mut self, command: Command, sends: &mut Sends) {
         if self.phase == Phase::Prepare {
             self.prop_cmds.push(command);
             return;
@@ -133,7 +133,13 @@ impl Process {
     }
 
     /// Handles ⟨fpl, Deliver | p, m⟩ of the published pseudocode: message m arrives from process p.
-    pub fn deliver(&mut self, p: Pid, message: Message, repairs: Repairs, sends: &mut Sends) {
+    pub(super) fn deliver(
+        &mut self,
+        p: Pid,
+        message: Message,
+        repairs: Repairs,
+        sends: &mut Sends,
+    ) {
         match message {
             Message::Prepare { n, l_d, n_a } => {
                 if self.n_prom < n {

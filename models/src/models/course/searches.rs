@@ -29,7 +29,7 @@ With all three faults repaired, no search finds a violation, on either kind of l
 
 /// Returns a search for each fault, with the earlier faults repaired, and then searches of the repaired
 /// protocol. With `--bug`, returns one search with those bugs.
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(crate) fn searches(overrides: &Overrides) -> Vec<Search> {
     if let Some(first) = overrides.bug.first() {
         let names = Vec::from_iter(overrides.bug.iter().map(|bug| bug.name())).join(" and ");
         return vec![fault(*first, &format!("with the bug {names}"), &overrides.bug, overrides)];

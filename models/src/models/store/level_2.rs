@@ -95,7 +95,7 @@ fn granted_at(world: &World<Store>) -> Index {
 }
 
 /// The reply of a leader that has just confirmed a barrier.
-pub fn barrier(world: &World<Store>, leader: NodeId) -> Reply {
+pub(super) fn barrier(world: &World<Store>, leader: NodeId) -> Reply {
     match driver::barrier(world.node(leader).replica.as_ref().expect("it has answered")) {
         ResponseBody::Reply(receipt) => receipt,
         other => unreachable!("a barrier has a receipt, not {other:?}"),
@@ -103,7 +103,7 @@ pub fn barrier(world: &World<Store>, leader: NodeId) -> Reply {
 }
 
 /// Formats a reply. The value of a receipt is not text.
-pub fn reply_text(reply: &Reply) -> String {
+pub(crate) fn reply_text(reply: &Reply) -> String {
     match Receipt::decode(reply.value()) {
         Ok(receipt) => format!("a receipt of the entries ..{}", receipt.applied),
         Err(_) => reply.to_string(),
@@ -111,7 +111,7 @@ pub fn reply_text(reply: &Reply) -> String {
 }
 
 /// Whether `call` is a read whose node lacks entries that its barrier names.
-pub fn waits(world: &World<Store>, call: Call, reply: &Reply) -> bool {
+pub(super) fn waits(world: &World<Store>, call: Call, reply: &Reply) -> bool {
     let (Call::GetAt(node), Ok(receipt)) = (call, Receipt::decode(reply.value())) else {
         return false;
     };
@@ -120,7 +120,7 @@ pub fn waits(world: &World<Store>, call: Call, reply: &Reply) -> bool {
 }
 
 /// The response to a call of level 2 with this receipt; none for other calls and replies.
-pub fn response(world: &World<Store>, call: Call, reply: &Reply) -> Option<Response> {
+pub(super) fn response(world: &World<Store>, call: Call, reply: &Reply) -> Option<Response> {
     let receipt = Receipt::decode(reply.value()).ok()?;
     match call {
         Call::GetAt(node) => {

@@ -10,9 +10,9 @@ mod level_2;
 mod register;
 mod searches;
 
-pub use level_2::reply_text;
-pub use register::Call;
-pub use searches::searches;
+pub(crate) use level_2::reply_text;
+pub(crate) use register::Call;
+pub(crate) use searches::searches;
 
 use crate::cluster::reductions::Reductions;
 use crate::cluster::{
@@ -36,7 +36,7 @@ use std::sync::Arc;
 
 /// The model: a cluster of key-value stores, and clients that retry their requests.
 #[derive(Clone)]
-pub struct StoreModel {
+pub(crate) struct StoreModel {
     bounds: Bounds,
     /// Fixed steps that run before the search starts.
     setup: Setup,
@@ -52,7 +52,7 @@ type Tester = LinearizabilityTester<usize, Register>;
 
 /// A state of the cluster and its clients.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct State {
+pub(crate) struct State {
     world: World<Store>,
     clients: Vec<Client>,
     tester: Shared<Tester>,
@@ -71,7 +71,7 @@ struct Client {
 
 /// An action of the model.
 #[derive(Clone, PartialEq)]
-pub enum Step {
+pub(crate) enum Step {
     Cluster(Action),
     Call { client: usize, retry: bool, call: Call, node: NodeId },
     Receive { client: usize, reply: Reply },
@@ -161,7 +161,7 @@ impl WalkedModel for StoreModel {
 
 impl StoreModel {
     /// Creates a model without a setup and without goals. `scripts`: the calls of each client.
-    pub fn new(bounds: Bounds, scripts: Vec<Vec<Call>>) -> StoreModel {
+    pub(crate) fn new(bounds: Bounds, scripts: Vec<Vec<Call>>) -> StoreModel {
         StoreModel {
             bounds,
             setup: NO_SETUP,

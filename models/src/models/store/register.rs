@@ -4,10 +4,10 @@ use quorate_core::protocol::NodeId;
 use stateright::semantics::SequentialSpec;
 use std::fmt;
 
-pub type Value = char;
+pub(super) type Value = char;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Call {
+pub(crate) enum Call {
     Get,
     Put(Value),
     /// Replaces the old value with the new one.
@@ -35,7 +35,7 @@ impl fmt::Display for Call {
 
 /// The result of a call.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Response {
+pub(super) enum Response {
     Put,
     Swapped(Value),
     /// The current value: read by a get, or different from the expected value of a cas.
@@ -49,7 +49,7 @@ pub enum Response {
 
 /// The key and its lease.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Register {
+pub(super) struct Register {
     /// None if the key does not exist.
     value: Option<Value>,
     /// Whether the lease was renewed; none if there is no lease.
@@ -58,7 +58,7 @@ pub struct Register {
 
 impl Register {
     /// A key with a lease that was never renewed.
-    pub fn leased(value: Value) -> Register {
+    pub(super) fn leased(value: Value) -> Register {
         Register { value: Some(value), lease: Some(false) }
     }
 }

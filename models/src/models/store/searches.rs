@@ -174,7 +174,7 @@ const CONTINUED: Setup = Setup {
     ],
 };
 
-pub fn searches(overrides: &Overrides) -> Vec<Search> {
+pub(crate) fn searches(overrides: &Overrides) -> Vec<Search> {
     let bounds = |nodes, elections, duplicates, retries| {
         let bounds = Bounds::new(Budget { elections, duplicates, retries, ..Budget::default() });
         Bounds { nodes, candidates: vec![2], ..bounds }

@@ -3,7 +3,7 @@
 //! labels stand beside all lines, where no arrow crosses them.
 
 /// A step of a path.
-pub struct Event {
+pub(crate) struct Event {
     /// Index of the node's line, from zero.
     pub line: usize,
     /// For a message that arrives: the sender's line, and the step before which it was sent.
@@ -13,7 +13,7 @@ pub struct Event {
 
 /// The distance between two lines, and the number of the first step.
 #[derive(Clone, Copy)]
-pub struct Layout {
+pub(crate) struct Layout {
     pub column_px: usize,
     pub first_number: usize,
 }
@@ -24,12 +24,12 @@ const MARGIN: usize = 30;
 const CHARACTER_WIDTH: usize = 8;
 
 /// Returns the diagram as SVG, with the CSS classes of the explorer's page. Step N has the class `step-N`.
-pub fn draw(lines: &[String], events: &[Event]) -> String {
+pub(crate) fn draw(lines: &[String], events: &[Event]) -> String {
     draw_with(Layout { column_px: 60, first_number: 1 }, lines, events)
 }
 
 /// As [`draw`], for the end of a path, or a narrow place.
-pub fn draw_with(layout: Layout, lines: &[String], events: &[Event]) -> String {
+pub(crate) fn draw_with(layout: Layout, lines: &[String], events: &[Event]) -> String {
     let Layout { column_px, first_number } = layout;
     let x = |line: usize| MARGIN + line * column_px;
     let y = |step: usize| MARGIN + step * ROW;

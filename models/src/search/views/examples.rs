@@ -7,7 +7,7 @@ use serde::Serialize;
 
 /// The addresses of the paths; `None` if the bounds of the model do not allow one.
 #[derive(Default, Serialize)]
-pub struct Examples {
+pub(crate) struct Examples {
     pub round: Option<String>,
     pub change_of_leader: Option<String>,
     /// Number of steps before the change begins.
@@ -26,7 +26,7 @@ struct Path<'a, M: CheckedModel> {
     positions: Vec<usize>,
 }
 
-pub fn of<M: CheckedModel>(model: &M) -> Examples {
+pub(crate) fn of<M: CheckedModel>(model: &M) -> Examples {
     let mut path =
         Path { model, start: "0", state: model.init_states().remove(0), positions: Vec::new() };
     let mut examples = Examples::default();
@@ -50,7 +50,7 @@ pub fn of<M: CheckedModel>(model: &M) -> Examples {
     examples
 }
 
-pub fn deliver_all<M: CheckedModel>(model: &M, address: &str) -> Result<String, String> {
+pub(crate) fn deliver_all<M: CheckedModel>(model: &M, address: &str) -> Result<String, String> {
     let (state, _) = follow(model, address)?.pop().expect("a path has a state");
     let mut path = Path { model, start: address, state, positions: Vec::new() };
     path.deliver_all();

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// The nodes before and after the last step of a path.
 #[derive(Serialize)]
-pub struct Nodes {
+pub(crate) struct Nodes {
     before: Vec<NodeRow>,
     after: Vec<NodeRow>,
     /// Its effects, an empty line, and the state.
@@ -22,7 +22,7 @@ pub struct Nodes {
 }
 
 /// The nodes at the end of a path.
-pub fn at<M: CheckedModel>(model: &M, address: &str) -> Result<Nodes, String> {
+pub(crate) fn at<M: CheckedModel>(model: &M, address: &str) -> Result<Nodes, String> {
     let steps = follow(model, address)?;
     let (before, action) = &steps[steps.len().saturating_sub(2)];
     let (after, _) = &steps[steps.len() - 1];

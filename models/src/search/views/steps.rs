@@ -8,7 +8,7 @@ use serde::Serialize;
 /// A step of a path, as stateright's script expects it.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct TakenStep {
+pub(crate) struct TakenStep {
     action: String,
     action_index: usize,
     /// The page shows the properties of its own search instead.
@@ -17,7 +17,7 @@ pub struct TakenStep {
 }
 
 #[derive(Serialize)]
-pub struct NextStep {
+pub(crate) struct NextStep {
     action: String,
     position: usize,
     /// The list of the page in which it stands.
@@ -25,7 +25,7 @@ pub struct NextStep {
 }
 
 /// The first of them stands for the initial state.
-pub fn of<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<TakenStep>, String> {
+pub(crate) fn of<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<TakenStep>, String> {
     let actions = actions_of::<M>(&follow(model, address)?);
     let mut steps = vec![TakenStep::default()];
     for (action, action_index) in actions.iter().zip(positions(address)?) {
@@ -40,7 +40,7 @@ pub fn of<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<TakenStep>, S
 }
 
 /// The steps that have an effect.
-pub fn after<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<NextStep>, String> {
+pub(crate) fn after<M: CheckedModel>(model: &M, address: &str) -> Result<Vec<NextStep>, String> {
     let (state, _) = follow(model, address)?.pop().expect("a path has a state");
     let step = |(position, action): (usize, M::Action)| {
         model.next_state(&state, action.clone())?;

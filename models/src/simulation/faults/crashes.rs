@@ -8,7 +8,7 @@ use crate::simulation::world::{LinkFault, Violation, World, node_address};
 const HOSTS: u8 = 3;
 
 /// Crashes the running nodes among `victims`, and schedules their restarts.
-pub fn crash_all(
+pub(super) fn crash_all(
     world: &mut World,
     victims: &[usize],
     fault: Fault,
@@ -32,7 +32,7 @@ pub fn crash_all(
 }
 
 /// Crashes a node and damages its disk, unless too few other disks would remain for a quorum.
-pub fn damage(
+pub(super) fn damage(
     world: &mut World,
     victim: usize,
     fault: Fault,
@@ -54,7 +54,7 @@ pub fn damage(
 }
 
 /// The first half of [`Fault::WipeQuorum`]: crashes nodes until the leader has a bare quorum.
-pub fn shrink_quorum(world: &mut World, for_us: u64) -> Result<(), Violation> {
+pub(super) fn shrink_quorum(world: &mut World, for_us: u64) -> Result<(), Violation> {
     let Some(leader) = world.leader().filter(|_| may_lose_a_disk(world)) else { return Ok(()) };
     let mut others: Vec<usize> = (0..world.plan().nodes).filter(|node| *node != leader).collect();
     world.random().shuffle(&mut others);
@@ -104,7 +104,7 @@ fn may_lose_a_disk(world: &World) -> bool {
 
 /// Moves a node to another address, with its disk. It gets a correct cluster file, and so do some of the
 /// others. The roster keeps the old address.
-pub fn move_node(world: &mut World, victim: usize, down_us: u64) -> Result<(), Violation> {
+pub(super) fn move_node(world: &mut World, victim: usize, down_us: u64) -> Result<(), Violation> {
     let to = node_address(victim, world.random().u8(0..HOSTS));
     if to == world.nodes()[victim].address() {
         return Ok(());
@@ -124,7 +124,7 @@ pub fn move_node(world: &mut World, victim: usize, down_us: u64) -> Result<(), V
 }
 
 /// Stops a voter until the faults end, once in a run, if the other voters are a quorum.
-pub fn stop_voter(world: &mut World, victim: usize) -> Result<(), Violation> {
+pub(super) fn stop_voter(world: &mut World, victim: usize) -> Result<(), Violation> {
     let voters = world.voter_positions();
     if !voters.contains(&victim) || voters.len() < 3 || world.leader().is_none() {
         return Ok(());

@@ -8,7 +8,7 @@ use quorate_core::protocol::{Member, Members, Refusal, Roster};
 const ATTEMPTS_MAX: u32 = 12;
 
 /// Draws the voters of the next roster, from one to seven.
-pub fn draw_members(world: &mut World) -> Result<(), Violation> {
+pub(super) fn draw_members(world: &mut World) -> Result<(), Violation> {
     let mut voters: Vec<usize> =
         (0..world.plan().nodes).filter(|node| !world.nodes()[*node].is_gone()).collect();
     world.random().shuffle(&mut voters);
@@ -21,7 +21,7 @@ pub fn draw_members(world: &mut World) -> Result<(), Violation> {
 /// Requests from the leader that exactly `voters` vote in the next roster. If some of them lack
 /// entries, requests them as learners first, and tries again. `attempts`: the number of earlier
 /// requests.
-pub fn change_members(
+pub(crate) fn change_members(
     world: &mut World,
     voters: Vec<usize>,
     attempts: u32,
@@ -74,7 +74,7 @@ pub fn change_members(
 
 /// Crashes a node and gives it a new disk, if no change is under way and the other disks are a
 /// quorum.
-pub fn replace_disk(world: &mut World, victim: usize, for_us: u64) -> Result<(), Violation> {
+pub(super) fn replace_disk(world: &mut World, victim: usize, for_us: u64) -> Result<(), Violation> {
     let members = world.roster().members;
     let has_disk = |(position, member): &(usize, &Member)| {
         let at = usize::from(member.node.0) - 1;

@@ -6,15 +6,15 @@ mod crashes;
 mod members;
 mod partitions;
 
-pub use members::change_members;
-pub use partitions::{cut, limit_links};
+pub(super) use members::change_members;
+pub(super) use partitions::{cut, limit_links};
 
 use crate::simulation::plan::Fault;
 use crate::simulation::world::{LinkFault, Violation, World};
 use quorate_core::protocol::Replica;
 
 /// Schedules the next fault. Each fault schedules another, until the fault phase ends.
-pub fn schedule_next(world: &mut World) {
+pub(super) fn schedule_next(world: &mut World) {
     let delay_us = world.draw(|plan| &plan.fault_every_us);
     world.schedule_fault(delay_us, inject_next);
 }

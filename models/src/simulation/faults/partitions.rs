@@ -4,27 +4,27 @@ use crate::simulation::plan::Fault;
 use crate::simulation::world::{LinkFault, Violation, World};
 
 /// Cuts the links between the ordered pairs of positions that `is_cut` selects, until all faults end.
-pub fn cut(world: &mut World, fault: Fault, is_cut: impl Fn(usize, usize) -> bool) {
+pub(crate) fn cut(world: &mut World, fault: Fault, is_cut: impl Fn(usize, usize) -> bool) {
     let cuts = pairs(world).filter(|&(a, b)| a != b && is_cut(a, b)).collect();
     world.count_injected(fault);
     world.start_link_fault(LinkFault { cuts, ..LinkFault::new(fault) }, None);
 }
 
 /// Limits the rate of all links to that of the plan: for `for_us`, or until all faults end.
-pub fn limit_links(world: &mut World, fault: Fault, for_us: Option<u64>) {
+pub(crate) fn limit_links(world: &mut World, fault: Fault, for_us: Option<u64>) {
     let bottleneck = world.plan().bottleneck.expect("only such plans have the fault");
     let limit = LinkFault { bottleneck: Some(bottleneck), ..LinkFault::new(fault) };
     world.start_link_fault(limit, for_us);
 }
 
 /// Cuts links in the shape that `fault` names, among nodes in a random order.
-pub fn partition(world: &mut World, fault: Fault, for_us: u64) {
+pub(super) fn partition(world: &mut World, fault: Fault, for_us: u64) {
     let cuts = shape(world, fault);
     world.start_link_fault(LinkFault { cuts, ..LinkFault::new(fault) }, Some(for_us));
 }
 
 /// See [`Fault::Depose`].
-pub fn depose(world: &mut World, for_us: u64) {
+pub(super) fn depose(world: &mut World, for_us: u64) {
     let Some(leader) = world.leader() else { return };
     world.set_clock_rate(leader, world.plan().clock_percent.start);
     let deposed_us = for_us + 3 * world.plan().election_timeout_us();
@@ -40,7 +40,7 @@ pub fn depose(world: &mut World, for_us: u64) {
 }
 
 /// The first half of [`Fault::InvertPartition`]: isolates the leader.
-pub fn isolate_leader(world: &mut World, for_us: u64) {
+pub(super) fn isolate_leader(world: &mut World, for_us: u64) {
     let Some(leader) = world.leader() else { return };
     let deposed_us = world.plan().election_timeout_us() * world.random().u64(2..5);
     world.replay_replies(leader, deposed_us + for_us);
@@ -70,7 +70,7 @@ fn invert_partition(world: &mut World, leader: usize, for_us: u64) -> Result<(),
 }
 
 /// A fault that cuts all links between `side` and the other nodes.
-pub fn isolation(world: &World, fault: Fault, side: &[usize]) -> LinkFault {
+pub(super) fn isolation(world: &World, fault: Fault, side: &[usize]) -> LinkFault {
     let cuts = pairs(world).filter(|(a, b)| side.contains(a) != side.contains(b)).collect();
     LinkFault { cuts, ..LinkFault::new(fault) }
 }

@@ -29,7 +29,7 @@ const STREAM_IDLE_US: u64 = 1_000_000;
 const HEALED_LOSS: u64 = 10;
 
 /// Ends all faults and restarts all nodes that can restart. Then the cluster must converge.
-pub fn converge(world: &mut World) -> Result<(), Violation> {
+pub(super) fn converge(world: &mut World) -> Result<(), Violation> {
     world.note(|| "nemesis: heals everything".to_string());
     repair_disks(world)?;
     end_faults(world)?;
@@ -59,7 +59,7 @@ pub fn converge(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Heals links and nodes. Stuck disks stay stuck.
-pub fn end_faults(world: &mut World) -> Result<(), Violation> {
+pub(super) fn end_faults(world: &mut World) -> Result<(), Violation> {
     world.note(|| String::from("nemesis: ends the faults of links and nodes"));
     world.end_fault_phase();
     if world.plan().bottleneck.is_some() {
@@ -82,7 +82,7 @@ pub fn end_faults(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Checks that a converged cluster at level 2 ends its leases, also after a restart, and completes its watches.
-pub fn finish_level_2(world: &mut World) -> Result<(), Violation> {
+pub(super) fn finish_level_2(world: &mut World) -> Result<(), Violation> {
     if world.plan().level_2.is_none() {
         return Ok(());
     }

@@ -8,9 +8,9 @@ use quorate_core::protocol::{Index, NodeId, Replica};
 
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
 /// election timeouts.
-pub const HEALED_TIMEOUTS_MAX: u64 = 10;
+pub(super) const HEALED_TIMEOUTS_MAX: u64 = 10;
 /// The time for a preferred replica to take back the lead, in election timeouts.
-pub const FAIL_BACK_TIMEOUTS: u64 = 6;
+pub(super) const FAIL_BACK_TIMEOUTS: u64 = 6;
 /// The longest time for which a leader may slow its clients down for a copy that does not advance, in
 /// ticks.
 const SLOWED_TICKS_MAX: u64 = 2_000;
@@ -20,7 +20,7 @@ const ALONE_US_MAX: u64 = 2_000_000;
 /// Lets clients continue for `timeouts` election timeouts. Fails if an operation takes more
 /// than `timeouts_max`, or, with `all_follow`, if a replica lacks an entry for longer than
 /// that. Returns the longest time that a client waited, since the leader last slowed clients down.
-pub fn serve(
+pub(super) fn serve(
     world: &mut World,
     timeouts: u64,
     timeouts_max: u64,
@@ -74,14 +74,14 @@ pub fn serve(
 }
 
 /// Lets clients start operations until `until_us`.
-pub fn continue_clients(world: &mut World, until_us: u64) {
+pub(super) fn continue_clients(world: &mut World, until_us: u64) {
     for client in 0..world.clients().len() {
         world.continue_client(client, until_us);
     }
 }
 
 /// Runs until `missing` returns `None`, for at most `timeouts_max` election timeouts.
-pub fn wait(
+pub(super) fn wait(
     world: &mut World,
     timeouts_max: u64,
     missing: impl Fn(&World) -> Option<&'static str>,
@@ -99,7 +99,7 @@ pub fn wait(
 }
 
 /// Returns a violation with the text `what`, followed by the state of each node and waiting client.
-pub fn describe(world: &World, what: &str) -> Violation {
+pub(super) fn describe(world: &World, what: &str) -> Violation {
     let state = |(at, node): (usize, &Node)| match node.replica() {
         Some(_) if node.has_lost_its_disk() => format!("\n  n{}: wiped", at + 1),
         Some(replica) => {
@@ -127,7 +127,7 @@ pub fn describe(world: &World, what: &str) -> Violation {
 }
 
 /// Whether nodes may move to other addresses in this run.
-pub fn has_moves(world: &World) -> bool {
+pub(super) fn has_moves(world: &World) -> bool {
     world.plan().faults.iter().any(|(fault, _)| *fault == Fault::Move)
 }
 

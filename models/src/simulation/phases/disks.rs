@@ -49,7 +49,7 @@ struct Facts {
     settled: Ballot,
 }
 
-pub fn fill_disks(world: &mut World) -> Result<(), Violation> {
+pub(super) fn fill_disks(world: &mut World) -> Result<(), Violation> {
     let value_bytes = world.plan().value_bytes;
     world.set_demand(0, Demand { value_bytes, timeout_us: TIMEOUT_US, ..IDLE });
     let mut facts = Facts {
@@ -83,7 +83,7 @@ pub fn fill_disks(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Damages an entry that a follower has missed. The leader must go on, and must be able to start again.
-pub fn damage_entry(world: &mut World) -> Result<(), Violation> {
+pub(super) fn damage_entry(world: &mut World) -> Result<(), Violation> {
     world.set_demand(0, Demand { value_bytes: 1_000, timeout_us: TIMEOUT_US, ..IDLE });
     let follower = draw_other_node(world);
     world.crash(follower)?;

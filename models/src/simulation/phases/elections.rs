@@ -39,7 +39,7 @@ enum Absence {
 }
 
 /// Requests each kind of handover, at first while the best successor is away.
-pub fn hand_over_without_successor(world: &mut World) -> Result<(), Violation> {
+pub(super) fn hand_over_without_successor(world: &mut World) -> Result<(), Violation> {
     let absence = if world.plan().nodes > 3 && world.random().bool() {
         Absence::Stranded
     } else {
@@ -85,7 +85,7 @@ pub fn hand_over_without_successor(world: &mut World) -> Result<(), Violation> {
 
 /// Silences the leader again and again. Its peers must learn to wait for it, and later unlearn
 /// that.
-pub fn silence_leader(world: &mut World) -> Result<(), Violation> {
+pub(super) fn silence_leader(world: &mut World) -> Result<(), Violation> {
     let absence = draw(world, &[Absence::Isolation, Absence::Pause]);
     let silence_us = draw_short_silence_us(world);
     for _ in 0..SILENCES_UNTIL_LEARNT {
@@ -102,7 +102,7 @@ pub fn silence_leader(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Neither long outages nor restarts may lengthen the timeout of a node, or let it depose a leader.
-pub fn lead_after_outage(world: &mut World) -> Result<(), Violation> {
+pub(super) fn lead_after_outage(world: &mut World) -> Result<(), Violation> {
     let absent = draw(world, &[PREFERRED, SECOND_CHOICE]);
     let absence = draw(world, &[Absence::Isolation, Absence::Pause, Absence::Crash]);
     let outage_us = match absence {
@@ -119,7 +119,7 @@ pub fn lead_after_outage(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Cuts links so that the leader reaches no majority, while the last node does.
-pub fn take_quorum_from_leader(world: &mut World) -> Result<(), Violation> {
+pub(super) fn take_quorum_from_leader(world: &mut World) -> Result<(), Violation> {
     let hub = world.plan().nodes - 1;
     if world.random().bool() {
         // The hub misses a write.

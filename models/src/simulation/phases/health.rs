@@ -12,7 +12,7 @@ use quorate_core::protocol::Health;
 /// The ticks that `quorate-etcd` adds until a member is cut off.
 const EXTRA_TICKS: u32 = 28;
 /// Longer than the preferred node waits until it takes the lead back.
-pub const STABLE_US: u64 = 18 * SECOND_US;
+pub(super) const STABLE_US: u64 = 18 * SECOND_US;
 
 /// Ten writes a second, each of several datagrams.
 const TRICKLE: Demand = Demand {
@@ -24,7 +24,7 @@ const TRICKLE: Demand = Demand {
 };
 
 /// Lets the links of the leader, of a follower or of all nodes lose large datagrams.
-pub fn lose_large_datagrams(world: &mut World) -> Result<(), Violation> {
+pub(super) fn lose_large_datagrams(world: &mut World) -> Result<(), Violation> {
     let follower = PREFERRED + 1;
     let client = world.plan().nodes - 1;
     world.set_demand(0, TRICKLE);
@@ -52,7 +52,7 @@ pub fn lose_large_datagrams(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Restarts the preferred node with a worse link or disk. It must lead again only once that is repaired.
-pub fn return_worse(world: &mut World) -> Result<(), Violation> {
+pub(super) fn return_worse(world: &mut World) -> Result<(), Violation> {
     world.crash(PREFERRED)?;
     world.run_for(SECOND_US)?;
     let lag_us = world.random().u64(20_000..90_000);
@@ -84,7 +84,7 @@ pub fn return_worse(world: &mut World) -> Result<(), Violation> {
     check_all_succeed(world)
 }
 
-pub fn check_none_is_cut_off(world: &World) -> Result<(), Violation> {
+pub(super) fn check_none_is_cut_off(world: &World) -> Result<(), Violation> {
     if (0..world.plan().nodes).any(|at| health(world, at) == Health::CutOff) {
         return Err(describe(world, "a member is cut off, although it has missed no entry"));
     }

@@ -23,7 +23,7 @@ const SYNCS_UNTIL_KNOWN: u64 = 8;
 const SAVES_MAX: u64 = 4;
 
 /// Injects faults that a majority must tolerate forever, and checks that clients still get replies.
-pub fn tolerate_lasting_faults(world: &mut World) -> Result<(), Violation> {
+pub(super) fn tolerate_lasting_faults(world: &mut World) -> Result<(), Violation> {
     // A new cluster accepts requests only after all its nodes have met.
     wait(world, HEALED_TIMEOUTS_MAX, |world| {
         (!world.has_formed()).then_some("a node does not know all others")
@@ -72,7 +72,7 @@ pub fn tolerate_lasting_faults(world: &mut World) -> Result<(), Violation> {
 }
 
 /// A member that names a leader lets its clients trust its state, so it must receive the decisions.
-pub fn check_named_leaders(world: &mut World) -> Result<(), Violation> {
+pub(super) fn check_named_leaders(world: &mut World) -> Result<(), Violation> {
     let decided = Index(world.decided_count());
     wait(world, LASTING_TIMEOUTS_MAX, |world| {
         let is_stale = |replica: &Replica<_>| {
@@ -125,7 +125,7 @@ fn tolerate_backlog(world: &mut World, voters: &[usize]) -> Result<(), Violation
 }
 
 /// Ends the lasting faults of disks, and waits for what slow ones have started.
-pub fn repair_disks(world: &mut World) -> Result<(), Violation> {
+pub(super) fn repair_disks(world: &mut World) -> Result<(), Violation> {
     let started_us = |node: &Node| match node.ailment() {
         Some(Ailment::SlowSyncs(sync_us)) => 2 * sync_us,
         Some(Ailment::SlowSaves(save_us)) => save_us,

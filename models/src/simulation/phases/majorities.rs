@@ -7,7 +7,7 @@ use crate::simulation::world::{Violation, World, node_at, position};
 use quorate_core::protocol::NodeId;
 
 /// Tries each majority, and leaves the world as it was. All nodes must have been restarted.
-pub fn try_each_majority(world: &mut World) -> Result<(), Violation> {
+pub(super) fn try_each_majority(world: &mut World) -> Result<(), Violation> {
     // Until a change is done, the last roster is not known.
     if !world.has_formed() || world.may_change() {
         return Ok(());

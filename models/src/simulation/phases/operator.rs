@@ -8,7 +8,7 @@ use crate::simulation::plan::Fault;
 use crate::simulation::world::{Violation, World, node_at, position};
 
 /// Draws and runs the last act of a run.
-pub fn finale(world: &mut World) -> Result<(), Violation> {
+pub(super) fn finale(world: &mut World) -> Result<(), Violation> {
     world.set_client_timeout(20_000);
     match world.random().u8(0..6) {
         0 => move_cluster(world),

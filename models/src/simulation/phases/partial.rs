@@ -10,7 +10,7 @@ use quorate_core::protocol::Ballot;
 
 /// A partition after which each node still reaches some others, but not all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
-pub enum Scenario {
+pub(crate) enum Scenario {
     /// Five nodes. Only the links of one hub remain, which is not the leader.
     QuorumLoss,
     /// Five nodes. The leader is isolated, and only the links of one hub remain, whose log lags.
@@ -20,7 +20,7 @@ pub enum Scenario {
 }
 
 /// The measurements of one seed.
-pub struct Measured {
+pub(crate) struct Measured {
     /// From the partition to the next decided write, in election timeouts.
     pub recovery_timeouts: f64,
     /// Elections after the partition.
@@ -38,7 +38,7 @@ const AFTER_US: u64 = 5_000_000;
 const IDLE_US: u64 = 100_000;
 
 impl Scenario {
-    pub fn run(self, seed: u64, is_traced: bool) -> Run<Measured> {
+    pub(crate) fn run(self, seed: u64, is_traced: bool) -> Run<Measured> {
         let mut random = Rng::with_seed(seed);
         let plan = self.plan(&mut random);
         Run::of(World::new(plan, random, Selection::default(), is_traced), |world| {

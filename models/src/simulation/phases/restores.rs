@@ -30,7 +30,7 @@ struct Former {
 }
 
 /// Formats the cluster again, and lets the clients use it.
-pub fn format_again(world: &mut World) -> Result<(), Violation> {
+pub(super) fn format_again(world: &mut World) -> Result<(), Violation> {
     let former = format_founders(world)?;
     serve(world, 4, 2 * HEALED_TIMEOUTS_MAX, false)?;
     world.sweep()?;
@@ -38,7 +38,7 @@ pub fn format_again(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Restores a backup, lets the clients write, and restores the same one or a later one.
-pub fn restore_twice(world: &mut World) -> Result<(), Violation> {
+pub(super) fn restore_twice(world: &mut World) -> Result<(), Violation> {
     let Some(mut backup) = take_backup(world) else { return Ok(()) };
     world.count_injected(Fault::Restore);
     // A restore whose session is evicted ends with an unknown outcome, and its operator starts again.

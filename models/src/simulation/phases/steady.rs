@@ -13,19 +13,19 @@ use quorate_core::protocol::Index;
 use quorate_terminal::counted;
 
 /// The position of the preferred node.
-pub const PREFERRED: usize = 0;
+pub(super) const PREFERRED: usize = 0;
 /// The promise of the manual, in election timeouts.
-pub const FAILOVER_TIMEOUTS_MAX: u64 = 4;
+pub(super) const FAILOVER_TIMEOUTS_MAX: u64 = 4;
 /// The round trips for an election, the copy of a log, the search of a client and its write.
 const ROUND_TRIPS_MAX: u64 = 20;
 /// The longest time until the preferred node leads again.
-pub const FAIL_BACK_US_MAX: u64 = 30 * SECOND_US;
+pub(super) const FAIL_BACK_US_MAX: u64 = 30 * SECOND_US;
 /// The timeout of `kv` and etcdctl.
-pub const TIMEOUT_US: u64 = 5 * SECOND_US;
+pub(super) const TIMEOUT_US: u64 = 5 * SECOND_US;
 
-pub const IDLE: Demand = Demand { in_flight_max: 0, ..ONE_AT_A_TIME };
+pub(super) const IDLE: Demand = Demand { in_flight_max: 0, ..ONE_AT_A_TIME };
 
-pub fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> {
+pub(super) fn serve_steadily(world: &mut World, fault: Fault) -> Result<(), Violation> {
     world.end_fault_phase();
     world.count_injected(fault);
     world.count_effective(fault);
@@ -162,7 +162,7 @@ fn flap(world: &mut World) -> Result<(), Violation> {
     await_preferred_leader(world)
 }
 
-pub fn await_preferred_leader(world: &mut World) -> Result<(), Violation> {
+pub(super) fn await_preferred_leader(world: &mut World) -> Result<(), Violation> {
     wait(world, FAIL_BACK_US_MAX / world.plan().deadline_unit_us(), |world| {
         (world.leader() != Some(PREFERRED)).then_some("the preferred node does not lead again")
     })
@@ -234,7 +234,7 @@ fn send_burst(world: &mut World) -> Result<(), Violation> {
     check_all_succeed(world)
 }
 
-pub fn check_all_succeed(world: &mut World) -> Result<(), Violation> {
+pub(super) fn check_all_succeed(world: &mut World) -> Result<(), Violation> {
     world.stop_load(0);
     wait(world, 1 + TIMEOUT_US / world.plan().deadline_unit_us(), |world| {
         (!world.loads()[0].started.is_empty()).then_some("a request has no outcome")
@@ -250,7 +250,7 @@ pub fn check_all_succeed(world: &mut World) -> Result<(), Violation> {
     }
 }
 
-pub fn put_within(world: &mut World, timeout_us: u64) -> Result<(), Violation> {
+pub(super) fn put_within(world: &mut World, timeout_us: u64) -> Result<(), Violation> {
     world.set_demand(0, Demand { timeout_us, ..ONE_AT_A_TIME });
     while world.loads()[0].started.is_empty() {
         world.next()?;
@@ -268,14 +268,14 @@ pub fn put_within(world: &mut World, timeout_us: u64) -> Result<(), Violation> {
     ))
 }
 
-pub fn check_failover(world: &mut World) -> Result<(), Violation> {
+pub(super) fn check_failover(world: &mut World) -> Result<(), Violation> {
     world.crash(present_leader(world)?)?;
     wait(world, FAILOVER_TIMEOUTS_MAX, |world| {
         world.leader().is_none().then_some("a crashed leader has no successor")
     })
 }
 
-pub fn with_changes_of_leader(
+pub(super) fn with_changes_of_leader(
     world: &mut World,
     most: usize,
     run: impl FnOnce(&mut World) -> Result<(), Violation>,
@@ -291,12 +291,12 @@ pub fn with_changes_of_leader(
     Err(describe(world, &what))
 }
 
-pub fn present_leader(world: &World) -> Result<usize, Violation> {
+pub(super) fn present_leader(world: &World) -> Result<usize, Violation> {
     world.leader().ok_or_else(|| describe(world, "no replica leads"))
 }
 
 /// Draws the position of a node other than the preferred one.
-pub fn draw_other_node(world: &mut World) -> usize {
+pub(super) fn draw_other_node(world: &mut World) -> usize {
     let nodes = world.plan().nodes;
     world.random().usize(1..nodes)
 }

@@ -1,7 +1,7 @@
 //! The kinds of faults of the simulator.
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Fault {
+pub(crate) enum Fault {
     /// Crashes a node, which restarts later from its disk.
     Crash,
     CrashLeader,
@@ -130,7 +130,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 61] = [
+    pub(crate) const ALL: [Fault; 61] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -195,7 +195,7 @@ impl Fault {
     ];
 
     /// The name in the printed table.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Fault::Crash => "crash",
             Fault::CrashLeader => "crash of the leader",
@@ -263,7 +263,7 @@ impl Fault {
 }
 
 /// The ordinary troubles, during which a cluster must serve.
-pub const TROUBLES: [Fault; 8] = [
+pub(super) const TROUBLES: [Fault; 8] = [
     Fault::SlowLinks,
     Fault::SlowPeer,
     Fault::Flapping,
@@ -275,15 +275,15 @@ pub const TROUBLES: [Fault; 8] = [
 ];
 
 /// The ordinary troubles that test the failure detectors and the change of leaders.
-pub const ELECTION_TROUBLES: [Fault; 4] =
+pub(super) const ELECTION_TROUBLES: [Fault; 4] =
     [Fault::AbsentSuccessor, Fault::Silences, Fault::Outage, Fault::LostQuorum];
 
 /// The troubles of volumes and files, each as often as it is drawn.
-pub const DISK_TROUBLES: [Fault; 4] =
+pub(super) const DISK_TROUBLES: [Fault; 4] =
     [Fault::FullDisks, Fault::FullDisks, Fault::FullDisks, Fault::DamagedEntry];
 
 /// The overloads, each as often as it is drawn.
-pub const OVERLOADS: [Fault; 5] = [
+pub(crate) const OVERLOADS: [Fault; 5] = [
     Fault::WriteFlood,
     Fault::WriteFlood,
     Fault::ReadFlood,

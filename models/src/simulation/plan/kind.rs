@@ -17,7 +17,7 @@ enum Kind {
 }
 
 /// Returns seeds from `first` on, each once, whose plans take all kinds in turn.
-pub fn seeds_in_turn(first: u64) -> impl Iterator<Item = u64> {
+pub(crate) fn seeds_in_turn(first: u64) -> impl Iterator<Item = u64> {
     let mut next_seeds = BTreeMap::new();
     (0..).flat_map(turn).map(move |kind| {
         let next_seed = next_seeds.entry(kind).or_insert(first);

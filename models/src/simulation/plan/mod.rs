@@ -6,8 +6,8 @@ mod fault;
 mod kind;
 
 use fastrand::Rng;
-pub use fault::{Fault, OVERLOADS};
-pub use kind::seeds_in_turn;
+pub(crate) use fault::{Fault, OVERLOADS};
+pub(crate) use kind::seeds_in_turn;
 
 use fault::{DISK_TROUBLES, ELECTION_TROUBLES, TROUBLES};
 use node::driver::Settings;
@@ -23,7 +23,7 @@ use std::time::Duration;
 
 /// The parameters of one run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// The number of nodes, including those that are not founders.
     pub nodes: usize,
     /// The positions of the nodes at which clients may start an operation.
@@ -84,7 +84,7 @@ pub struct Plan {
 
 /// The file systems of the nodes.
 #[derive(Clone, Debug, Default)]
-pub struct Volumes {
+pub(crate) struct Volumes {
     /// The size of each volume; empty if they are ample. The nodes get them in turn, and up to three share one.
     pub sizes_bytes: Vec<u64>,
     /// Whether overwriting needs free blocks, as on btrfs and ZFS.
@@ -93,7 +93,7 @@ pub struct Volumes {
 
 /// The limits of one direction of a link.
 #[derive(Clone, Copy, Debug)]
-pub struct Bottleneck {
+pub(crate) struct Bottleneck {
     pub rate_mbit: u64,
     /// A datagram that does not fit the queue is dropped.
     pub queue_bytes: usize,
@@ -101,7 +101,7 @@ pub struct Bottleneck {
 
 /// The parameters of a run that goes to level 2.
 #[derive(Clone, Debug)]
-pub struct Level2 {
+pub(crate) struct Level2 {
     /// The time from which clients propose the upgrade.
     pub from_us: u64,
     pub history_bytes: u64,
@@ -115,14 +115,14 @@ pub struct Level2 {
 
 /// What every plan must have. Otherwise half of the plans have each.
 #[derive(Clone, Copy, Default)]
-pub struct Always {
+pub(crate) struct Always {
     pub changes_members: bool,
     pub upgrades: bool,
 }
 
 /// How links behave. Chances are per mille.
 #[derive(Clone, Debug)]
-pub struct Network {
+pub(crate) struct Network {
     /// The delay of a datagram in one direction. Its variation reorders datagrams.
     pub delay_us: Range<u64>,
     /// Chance that a datagram is lost.
@@ -156,7 +156,7 @@ const LEVEL_2_BYTES: usize = 8_000;
 
 impl Plan {
     /// The sizes at which clients send operations in parts, and open further sessions.
-    pub fn client_sizes(&self) -> Sizes {
+    pub(crate) fn client_sizes(&self) -> Sizes {
         let part_bytes = self.level_2.as_ref().map_or(PART_BYTES_MAX, |it| it.part_bytes);
         let results_max = self.sessions.results_max.into();
         let window_bytes = part_bytes * results_max as usize;
@@ -164,7 +164,7 @@ impl Plan {
     }
 
     /// Draws the plan of a seed.
-    pub fn draw(random: &mut Rng, always: Always) -> Plan {
+    pub(crate) fn draw(random: &mut Rng, always: Always) -> Plan {
         let nodes = *choose(random, &[1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 7]);
         let mut limits = Plan::limits(nodes);
         // Large snapshots are sent in many pieces.
@@ -285,7 +285,7 @@ impl Plan {
 
     /// Returns the plan of a healthy cluster with the default limits, but with a short log, because the oracle compares
     /// whole logs.
-    pub fn healthy(self, nodes: usize, delay_us: Range<u64>) -> Plan {
+    pub(crate) fn healthy(self, nodes: usize, delay_us: Range<u64>) -> Plan {
         Plan {
             nodes,
             limits: Config { snapshot_every: 500, keep: 100, ..Plan::limits(nodes) },
@@ -424,18 +424,18 @@ impl Plan {
     }
 
     /// Whether members change in this run.
-    pub fn changes_members(&self) -> bool {
+    pub(crate) fn changes_members(&self) -> bool {
         self.faults.iter().any(|(fault, _)| *fault == Fault::Change)
     }
 
     /// The default limits of a cluster of `nodes`.
-    pub fn limits(nodes: usize) -> Config {
+    pub(crate) fn limits(nodes: usize) -> Config {
         let members = Members::new((1..=nodes as u16).map(NodeId));
         Config::new(GroupId(0), NodeId(1), members)
     }
 
     /// The cluster file, with the founders but without their addresses.
-    pub fn cluster(&self) -> Cluster {
+    pub(crate) fn cluster(&self) -> Cluster {
         let founder = |id| config::Node { id, address: ([0_u8; 4], 0).into() };
         Cluster {
             file: "cluster.json".into(),
@@ -455,19 +455,19 @@ impl Plan {
     }
 
     /// The configuration of the replica at `position`.
-    pub fn config(&self, position: usize) -> Config {
+    pub(crate) fn config(&self, position: usize) -> Config {
         let node = NodeId(position as u16 + 1);
         Config { node, priority: self.priorities[position], ..self.limits.clone() }
     }
 
     /// An election timeout, by an exact clock.
-    pub fn election_timeout_us(&self) -> u64 {
+    pub(crate) fn election_timeout_us(&self) -> u64 {
         self.tick_us * u64::from(self.limits.election_ticks)
     }
 
     /// The unit of deadlines: an election timeout, but at least the default one, because many waits of
     /// the protocol take a fixed number of ticks.
-    pub fn deadline_unit_us(&self) -> u64 {
+    pub(crate) fn deadline_unit_us(&self) -> u64 {
         self.tick_us * u64::from(self.limits.election_ticks.max(4))
     }
 }

@@ -11,7 +11,7 @@ use std::ops::Range;
 
 /// A lasting fault of a disk or of a thread.
 #[derive(Clone, Copy, Debug)]
-pub enum Ailment {
+pub(crate) enum Ailment {
     /// The disk completes no write and no snapshot.
     Stuck,
     /// The disk completes no snapshot.
@@ -38,7 +38,7 @@ impl Ailment {
 
 impl World {
     /// Gives a node a lasting fault, or ends it. Events that it has held back wait for [`World::resume`].
-    pub fn set_ailment(&mut self, at: usize, ailment: Option<Ailment>) {
+    pub(crate) fn set_ailment(&mut self, at: usize, ailment: Option<Ailment>) {
         match (self.nodes[at].ailment, ailment) {
             (_, Some(ailment)) => {
                 self.note(|| format!("{} gets the fault {ailment:?}", node_at(at)))
@@ -53,7 +53,7 @@ impl World {
 
     /// Pauses a node: for `for_us`, or until [`World::heal_node`]. `fault` counts as effective once the pause
     /// delays an event.
-    pub fn pause(&mut self, at: usize, fault: Fault, for_us: Option<u64>) {
+    pub(crate) fn pause(&mut self, at: usize, fault: Fault, for_us: Option<u64>) {
         self.note(|| match for_us {
             Some(for_us) => format!("{} pauses for {} ms", node_at(at), for_us / 1_000),
             None => format!("{} pauses", node_at(at)),
@@ -66,7 +66,7 @@ impl World {
         }
     }
 
-    pub fn set_clock_rate(&mut self, at: usize, percent: u64) {
+    pub(crate) fn set_clock_rate(&mut self, at: usize, percent: u64) {
         if self.nodes[at].clock.percent() != percent {
             self.note(|| format!("the clock of {} runs at {percent} %", node_at(at)));
         }
@@ -74,23 +74,23 @@ impl World {
     }
 
     /// Crashes a node soon after its next write, and restarts it after `down_us`.
-    pub fn crash_at_next_write(&mut self, at: usize, down_us: u64) {
+    pub(crate) fn crash_at_next_write(&mut self, at: usize, down_us: u64) {
         self.nodes[at].crash_at_write_us = Some(down_us);
     }
 
     /// Makes the next sync of a node fail. The node stops, and restarts after `down_us`.
-    pub fn fail_next_sync(&mut self, at: usize, down_us: u64) {
+    pub(crate) fn fail_next_sync(&mut self, at: usize, down_us: u64) {
         self.nodes[at].failing_sync_us = Some(down_us);
     }
 
     /// Slows down the next sync of a node, if it starts within `within_us`.
-    pub fn slow_down_next_sync(&mut self, at: usize, within_us: u64) {
+    pub(crate) fn slow_down_next_sync(&mut self, at: usize, within_us: u64) {
         self.note(|| format!("the next sync of {} is slow", node_at(at)));
         self.nodes[at].slow_disk_until_us = self.queue.now_us() + within_us;
     }
 
     /// Ends the pause of a node, and the faults of its clock and its next sync. An ailment stays.
-    pub fn heal_node(&mut self, at: usize) {
+    pub(crate) fn heal_node(&mut self, at: usize) {
         if self.nodes[at].paused_until_us > self.now_us() {
             self.note(|| format!("{} resumes", node_at(at)));
         }
@@ -103,7 +103,7 @@ impl World {
     }
 
     /// Lets turns take no time, and syncs and costly entries a time in `work_us`, on all nodes.
-    pub fn speed_up_nodes(&mut self, work_us: Range<u64>, save_us: Range<u64>) {
+    pub(crate) fn speed_up_nodes(&mut self, work_us: Range<u64>, save_us: Range<u64>) {
         self.plan.turn_us = 0;
         self.plan.sync_us = work_us.clone();
         self.plan.save_us = save_us;
@@ -113,25 +113,25 @@ impl World {
     }
 
     /// Sets the duration of syncs on all nodes. Returns the previous one.
-    pub fn set_sync_time(&mut self, sync_us: Range<u64>) -> Range<u64> {
+    pub(crate) fn set_sync_time(&mut self, sync_us: Range<u64>) -> Range<u64> {
         mem::replace(&mut self.plan.sync_us, sync_us)
     }
 
     /// Flips a bit on the disk of a stopped node.
-    pub fn flip_bit(&mut self, at: usize) {
+    pub(crate) fn flip_bit(&mut self, at: usize) {
         self.never_formed |= !self.has_formed();
         self.note(|| format!("a bit flips on the disk of {}", node_at(at)));
         self.nodes[at].disk.flip_bit(&mut self.random);
     }
 
     /// Flips a bit in the entry with these bytes, on the disk of a running node.
-    pub fn damage_entry(&mut self, at: usize, bytes: &[u8]) {
+    pub(crate) fn damage_entry(&mut self, at: usize, bytes: &[u8]) {
         self.note(|| format!("a bit flips in an entry of {}", node_at(at)));
         self.nodes[at].disk.damage_entry(bytes);
     }
 
     /// Formats the disk of a stopped node as that of a founder. The node must never vote again.
-    pub fn wipe(&mut self, at: usize) {
+    pub(crate) fn wipe(&mut self, at: usize) {
         self.never_formed |= !self.has_formed();
         self.note(|| format!("the disk of {} is wiped", node_at(at)));
         self.nodes[at].wiped = true;
@@ -139,31 +139,31 @@ impl World {
     }
 
     /// Whether a disk was lost before all nodes knew all disks. Then the cluster may never accept a request.
-    pub fn may_never_form(&self) -> bool {
+    pub(crate) fn may_never_form(&self) -> bool {
         self.never_formed
     }
 
     /// Gives a stopped node a new disk, with which it can join as another member.
-    pub fn format_for_joining(&mut self, at: usize) {
+    pub(crate) fn format_for_joining(&mut self, at: usize) {
         self.note(|| format!("{} gets a new disk", node_at(at)));
         self.nodes[at].disk = self.new_disk(at, false);
     }
 
     /// Gives a stopped node an older copy of its disk. No protocol is safe while the copy votes, so the checks
     /// ignore all nodes from now on.
-    pub fn insert_older_disk(&mut self, at: usize, disk: Disk) {
+    pub(crate) fn insert_older_disk(&mut self, at: usize, disk: Disk) {
         self.nodes.iter_mut().for_each(|node| node.is_former = true);
         self.nodes[at].disk = disk;
     }
 
     /// Moves a stopped node to another address. No cluster file changes.
-    pub fn set_address(&mut self, at: usize, address: SocketAddr) {
+    pub(crate) fn set_address(&mut self, at: usize, address: SocketAddr) {
         self.note(|| format!("{} moves to {address}", node_at(at)));
         self.nodes[at].address = address;
     }
 
     /// Gives a node a cluster file with the present addresses of all nodes.
-    pub fn correct_file(&mut self, at: usize) {
+    pub(crate) fn correct_file(&mut self, at: usize) {
         self.nodes[at].file = self.file_of(0..self.plan.nodes);
     }
 }

@@ -15,7 +15,7 @@ use quorate_core::protocol::{Body, Index, Input, Message, Output, Replica, Reque
 use std::collections::BTreeMap;
 use std::mem;
 
-pub type Violation = String;
+pub(crate) type Violation = String;
 
 /// Limits of the check for linearizability. Without a time limit, a seed always has the same
 /// verdict.
@@ -177,7 +177,7 @@ impl World {
     }
 
     /// Checks the whole logs of all nodes.
-    pub fn sweep(&mut self) -> Result<(), Violation> {
+    pub(crate) fn sweep(&mut self) -> Result<(), Violation> {
         let hosts = hosts(&self.nodes);
         let mut running =
             self.nodes.iter().filter_map(|node| Some((node.replica()?, &node.disk.records)));
@@ -187,7 +187,7 @@ impl World {
     }
 
     /// Ends the operations in progress, and checks and forgets all operations so far.
-    pub fn check_history(&mut self) -> Result<(), Violation> {
+    pub(crate) fn check_history(&mut self) -> Result<(), Violation> {
         let now_us = self.queue.now_us();
         for client in self.clients.iter_mut().filter(|client| client.waiting_since().is_some()) {
             self.history.extend(client.restart(None, now_us, &mut self.ids));

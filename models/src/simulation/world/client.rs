@@ -21,17 +21,17 @@ use std::rc::Rc;
 use std::time::Instant;
 
 /// An action on a key, whose value is none if the key is missing.
-pub type Action = check::Action<Option<u64>>;
+pub(super) type Action = check::Action<Option<u64>>;
 
 /// An operation for the history, with its key.
-pub type Recorded = (u8, Operation<Option<u64>>);
+pub(super) type Recorded = (u8, Operation<Option<u64>>);
 
 /// The time limit of an operation that is never given up.
 const ENDLESS_US: u64 = 1 << 40;
 
 /// One client. After an indeterminate operation, it continues as a new process.
 #[derive(Clone)]
-pub struct Client {
+pub(crate) struct Client {
     /// Identifies the client in its requests, until it restarts.
     own: u64,
     /// The process in the history.
@@ -72,7 +72,7 @@ struct Pending {
 }
 
 /// A request of level 2, or of a restore.
-pub enum Call {
+pub(crate) enum Call {
     SetMark,
     RemoveMark,
     Upgrade(Upgrade),
@@ -83,7 +83,7 @@ pub enum Call {
 
 /// What the simulation must do for a client.
 #[derive(Default)]
-pub struct Step {
+pub(crate) struct Step {
     pub events: Vec<(NodeId, Event)>,
     pub requests: Vec<Sent>,
     pub datagrams: Vec<(SocketAddr, Rc<[u8]>)>,
@@ -93,7 +93,7 @@ pub struct Step {
 }
 
 /// The end of an operation.
-pub enum End {
+pub(crate) enum End {
     /// With what the history needs of it, if anything.
     Done(Option<Recorded>),
     /// The result of a [`Call`].
@@ -102,10 +102,10 @@ pub enum End {
 
 /// Generates numbers that are unique in a run.
 #[derive(Clone, Default)]
-pub struct Counter(u64);
+pub(crate) struct Counter(u64);
 
 impl Counter {
-    pub fn next(&mut self) -> u64 {
+    pub(crate) fn next(&mut self) -> u64 {
         self.0 += 1;
         self.0
     }
@@ -113,7 +113,7 @@ impl Counter {
 
 impl Client {
     /// A client that starts with this cluster file.
-    pub fn new(link: Link, file: &File, sizes: Sizes) -> Client {
+    pub(crate) fn new(link: Link, file: &File, sizes: Sizes) -> Client {
         let nodes = Vec::from_iter(file.keys().copied());
         let now_us = link.virtual_us(link.now());
         let own = link.client;
@@ -138,12 +138,12 @@ impl Client {
     }
 
     /// The number that identifies this client in its requests.
-    pub fn own(&self) -> u64 {
+    pub(crate) fn own(&self) -> u64 {
         self.own
     }
 
     /// Lets the running client read a cluster file.
-    pub fn read_file(&mut self, file: &File, now_us: u64) {
+    pub(crate) fn read_file(&mut self, file: &File, now_us: u64) {
         let now = self.set_time(now_us);
         for (node, address) in file {
             self.proposer.transport().directory().set_written(*node, vec![*address], now);
@@ -154,7 +154,7 @@ impl Client {
 
     /// Starts the program of the client again, with this cluster file or else its last one. Returns the
     /// operation in progress as indeterminate, if it is a write.
-    pub fn restart(
+    pub(crate) fn restart(
         &mut self,
         file: Option<&File>,
         now_us: u64,
@@ -168,18 +168,18 @@ impl Client {
     }
 
     /// Makes this client an operator or, with the id of that node's cluster, the front of a node.
-    pub fn persist(&mut self, cluster_id: Option<ClusterId>) {
+    pub(crate) fn persist(&mut self, cluster_id: Option<ClusterId>) {
         self.is_persistent = true;
         cluster_id.into_iter().for_each(|id| _ = self.proposer.belong_to(id));
     }
 
     /// Starts the convergence phase: the client continues until `until_us`, and gives up no new operation.
-    pub fn continue_until(&mut self, until_us: u64) {
+    pub(crate) fn continue_until(&mut self, until_us: u64) {
         self.until_us = Some(until_us);
     }
 
     /// Describes the operation in progress, for messages; none if the client is idle.
-    pub fn waits_for(&self) -> Option<String> {
+    pub(crate) fn waits_for(&self) -> Option<String> {
         let Pending { since_us, attempts: (count, at), .. } = self.pending.as_ref()?;
         Some(format!(
             "c{} waits since {since_us} us; attempt {count} went to n{}",
@@ -189,27 +189,27 @@ impl Client {
     }
 
     /// The time since which the operation in progress has had no result; none if the client is idle.
-    pub fn waiting_since(&self) -> Option<u64> {
+    pub(crate) fn waiting_since(&self) -> Option<u64> {
         self.pending.as_ref().map(|pending| pending.since_us)
     }
 
     /// The number of requests that the operation in progress has sent.
-    pub fn attempts(&self) -> u32 {
+    pub(crate) fn attempts(&self) -> u32 {
         self.pending.as_ref().map_or(0, |pending| pending.attempts.0)
     }
 
     /// Whether the client is idle, and may continue.
-    pub fn may_start(&self, now_us: u64) -> bool {
+    pub(crate) fn may_start(&self, now_us: u64) -> bool {
         self.pending.is_none() && self.until_us.is_none_or(|until_us| now_us < until_us)
     }
 
     /// The key and the action of the operation in progress.
-    pub fn action(&self) -> Option<(u8, Action)> {
+    pub(crate) fn action(&self) -> Option<(u8, Action)> {
         self.pending.as_ref()?.action
     }
 
     /// Starts an operation on a key.
-    pub fn start(&mut self, plan: &Plan, now_us: u64, ids: &mut Counter, random: &mut Rng) {
+    pub(crate) fn start(&mut self, plan: &Plan, now_us: u64, ids: &mut Counter, random: &mut Rng) {
         let (key, action) = (random.u8(0..plan.keys), draw(ids.next(), plan.reads, random));
         self.begin(Some((key, action)), plan, now_us, random);
         // These keys sort before all that transactions write, so the history has all their writes.
@@ -231,7 +231,7 @@ impl Client {
     }
 
     /// Starts a request of level 2.
-    pub fn call(&mut self, call: Call, plan: &Plan, now_us: u64, random: &mut Rng) {
+    pub(crate) fn call(&mut self, call: Call, plan: &Plan, now_us: u64, random: &mut Rng) {
         self.begin(None, plan, now_us, random);
         match call {
             Call::SetMark => self
@@ -245,17 +245,17 @@ impl Client {
     }
 
     /// Forgets a timeout that has passed while the client was paused.
-    pub fn forget_timeout(&mut self) {
+    pub(crate) fn forget_timeout(&mut self) {
         self.timeout_us = None;
     }
 
     /// Whether the timeout at this time counts.
-    pub fn takes_timeout(&mut self, now_us: u64) -> bool {
+    pub(crate) fn takes_timeout(&mut self, now_us: u64) -> bool {
         self.timeout_us.take_if(|at| *at == now_us).is_some()
     }
 
     /// Takes a datagram for the next turn.
-    pub fn receive(&mut self, datagram: Datagram) {
+    pub(crate) fn receive(&mut self, datagram: Datagram) {
         self.proposer.transport().socket().inbox.push(datagram);
     }
 
@@ -299,7 +299,7 @@ impl Client {
     }
 
     /// Lets the library act, after anything above.
-    pub fn turn(&mut self, now_us: u64, ids: &mut Counter) -> Result<Step, String> {
+    pub(crate) fn turn(&mut self, now_us: u64, ids: &mut Counter) -> Result<Step, String> {
         self.set_time(now_us);
         let next = self.proposer.turn();
         let link = self.proposer.transport();
@@ -434,7 +434,7 @@ fn draw(value: u64, reads: u64, random: &mut Rng) -> Action {
 }
 
 /// The key and the value that a command of [`Client::start`] writes, as the history names them.
-pub fn written(command: &quorate_core::kv::Command<'_>) -> Option<(u8, Option<u64>)> {
+pub(super) fn written(command: &quorate_core::kv::Command<'_>) -> Option<(u8, Option<u64>)> {
     use quorate_core::kv::Operation::{Cas, Delete, Open, Put};
     let (key, value) = match command.operation {
         Put { key, value } | Cas { key, new: value, .. } => (key, decode(value).ok()),

@@ -16,7 +16,7 @@ const COPIES_MAX: usize = 200;
 const LOOPBACK_US: u64 = 50;
 
 #[derive(Clone)]
-pub struct Datagram {
+pub(crate) struct Datagram {
     pub from: SocketAddr,
     pub to: SocketAddr,
     pub bytes: Rc<[u8]>,
@@ -25,31 +25,31 @@ pub struct Datagram {
 /// A message that reaches its replica again. Links drop copies of packets, but only until their node restarts, so
 /// the protocol must tolerate any copy. Through the links, too few would arrive to test that.
 #[derive(Clone)]
-pub struct MessageCopy {
+pub(super) struct MessageCopy {
     pub cluster_id: Option<ClusterId>,
     pub envelope: Envelope,
 }
 
 /// Returns the address of the node at position `at` on one of its hosts.
-pub fn node_address(at: usize, host: u8) -> SocketAddr {
+pub(crate) fn node_address(at: usize, host: u8) -> SocketAddr {
     ([10, 0, host, at as u8 + 1], 7001).into()
 }
 
 /// Returns the address of the client with this number.
-pub fn client_address(number: u64) -> SocketAddr {
+pub(super) fn client_address(number: u64) -> SocketAddr {
     let [low, middle, high, ..] = number.to_le_bytes();
     ([11, high, middle, low], 7002).into()
 }
 
 /// Returns the position of the node that may run at an address; none for the address of a client.
-pub fn node_of(address: SocketAddr) -> Option<usize> {
+pub(super) fn node_of(address: SocketAddr) -> Option<usize> {
     let IpAddr::V4(ip) = address.ip() else { return None };
     let [10, _, _, id] = ip.octets() else { return None };
     Some(usize::from(id) - 1)
 }
 
 /// Returns the address of a [load](super::Load) on the host of a node.
-pub fn load_address(host: usize, load: usize) -> SocketAddr {
+pub(super) fn load_address(host: usize, load: usize) -> SocketAddr {
     ([12, 0, host as u8, load as u8], 7003).into()
 }
 
@@ -146,7 +146,7 @@ impl World {
     }
 
     /// Starts a fault of links. After `for_us`, it ends; without that, it lasts until all such faults end.
-    pub fn start_link_fault(&mut self, fault: LinkFault, for_us: Option<u64>) {
+    pub(crate) fn start_link_fault(&mut self, fault: LinkFault, for_us: Option<u64>) {
         let id = self.ids.next();
         self.note(|| match for_us {
             Some(for_us) => format!("links, for {} ms: {fault}", for_us / 1_000),
@@ -158,7 +158,7 @@ impl World {
         }
     }
 
-    pub fn end_link_faults(&mut self) {
+    pub(crate) fn end_link_faults(&mut self) {
         if self.links.end_all() {
             self.note(|| String::from("links: all faults end"));
         }
@@ -166,30 +166,30 @@ impl World {
 
     /// Ends all faults of links. From now on, the links between hosts have a delay of `delay_us`, lose `loss` of
     /// 1000 datagrams, and repeat none.
-    pub fn heal_links(&mut self, delay_us: Range<u64>, loss: u64) {
+    pub(crate) fn heal_links(&mut self, delay_us: Range<u64>, loss: u64) {
         self.end_link_faults();
         self.links.set_behaviour(Network { delay_us, loss, duplicate: 0, replay: 0 });
     }
 
     /// From now on, no link loses, repeats or replays a datagram by chance, not even that of a client.
-    pub fn make_links_reliable(&mut self) {
+    pub(crate) fn make_links_reliable(&mut self) {
         let delay_us = self.plan.network.delay_us.clone();
         self.plan.network = Network { delay_us, loss: 0, duplicate: 0, replay: 0 };
         self.links.set_behaviour(self.plan.network.clone());
     }
 
     /// Sets the delay of datagrams from and to clients.
-    pub fn set_client_delay(&mut self, delay_us: Range<u64>) {
+    pub(crate) fn set_client_delay(&mut self, delay_us: Range<u64>) {
         self.plan.network.delay_us = delay_us;
     }
 
     /// Sets of how many of 1000 datagrams between hosts a copy arrives much later. Returns the previous number.
-    pub fn set_replay(&mut self, replay: u64) -> u64 {
+    pub(crate) fn set_replay(&mut self, replay: u64) -> u64 {
         self.links.set_replay(replay)
     }
 
     /// Delivers old replies to a leader again, while it may be deposed.
-    pub fn replay_replies(&mut self, leader: usize, within_us: u64) {
+    pub(crate) fn replay_replies(&mut self, leader: usize, within_us: u64) {
         for copy in &self.nodes[leader].old_replies {
             let late_us = self.random.u64(0..within_us);
             self.queue.after(late_us, Event::Repeat(leader, Box::new(copy.clone())));

@@ -25,7 +25,7 @@ const NEVER_FAILS: &str = "writes to files in memory succeed if they have room";
 const OPERATIONS_MAX: u64 = 10;
 
 /// The path of the data directory, with which the path of a file is its name.
-pub fn directory() -> &'static Path {
+pub(super) fn directory() -> &'static Path {
     Path::new("")
 }
 
@@ -36,7 +36,7 @@ fn has_room<T>(written: io::Result<T>) -> bool {
 }
 
 /// The disk of one node.
-pub struct Disk {
+pub(crate) struct Disk {
     pub files: TestDisk,
     /// None while the node is down.
     segments: Option<Segments<TestDisk>>,
@@ -72,7 +72,7 @@ impl Clone for Disk {
 
 impl Disk {
     /// Creates a formatted disk.
-    pub fn new(identity: Stored, segment_bytes: u64) -> Disk {
+    pub(crate) fn new(identity: Stored, segment_bytes: u64) -> Disk {
         let files = TestDisk::default();
         identity.write(&files, directory()).expect(NEVER_FAILS);
         Disk {
@@ -88,7 +88,7 @@ impl Disk {
     }
 
     /// Reads the files as a starting node does. Fails if it refuses them, or if they differ from the records.
-    pub fn open(
+    pub(crate) fn open(
         &mut self,
         config: Config,
         (initial, settings): (&Store, &Settings),
@@ -124,7 +124,7 @@ impl Disk {
     }
 
     /// Replaces the identity file. Returns false if the disk is full.
-    pub fn record(&mut self, identity: &Stored) -> bool {
+    pub(crate) fn record(&mut self, identity: &Stored) -> bool {
         let is_written = has_room(identity.write(&self.files, directory()));
         if is_written {
             self.identity = identity.clone();
@@ -133,7 +133,7 @@ impl Disk {
     }
 
     /// Writes and syncs a batch. Returns false if the disk is full.
-    pub fn commit(&mut self, batch: &mut Batch) -> bool {
+    pub(crate) fn commit(&mut self, batch: &mut Batch) -> bool {
         let size_bytes = batch.size_bytes();
         let is_written = has_room(self.segments.as_mut().expect("the node runs").commit(batch));
         if is_written {
@@ -142,17 +142,21 @@ impl Disk {
         is_written
     }
 
-    pub fn take_commits(&mut self) -> Vec<Commit> {
+    pub(crate) fn take_commits(&mut self) -> Vec<Commit> {
         self.segments.as_mut().expect("the node runs").take_commits()
     }
 
-    pub fn progress(&self) -> Progress {
+    pub(crate) fn progress(&self) -> Progress {
         self.segments.as_ref().expect("the node runs").progress()
     }
 
     /// Stops each thread somewhere in its work, and loses some of what is not synced. Returns the number of unsynced
     /// records that survive.
-    pub fn crash(&mut self, threads: &mut Threads, random: &mut Rng) -> Result<usize, String> {
+    pub(crate) fn crash(
+        &mut self,
+        threads: &mut Threads,
+        random: &mut Rng,
+    ) -> Result<usize, String> {
         let Some(mut segments) = self.segments.take() else { return Ok(0) };
         let segment = self.last_segment();
         // The only errors are those of the stop.
@@ -220,7 +224,7 @@ impl Disk {
     }
 
     /// Closes the log. Of the unsynced records, only the first `kept` survive.
-    pub fn close(&mut self, kept: usize) -> Result<(), memory::Broken> {
+    pub(crate) fn close(&mut self, kept: usize) -> Result<(), memory::Broken> {
         self.segments = None;
         let mut stopped =
             memory::Node::<Store> { replica: None, disk: std::mem::take(&mut self.records) };
@@ -231,7 +235,7 @@ impl Disk {
 
     /// Flips a bit of the snapshot or of the log. The last batch is left alone: damage there looks like a torn write,
     /// so that is the one place where a flipped bit can undo a promise.
-    pub fn flip_bit(&mut self, random: &mut Rng) {
+    pub(crate) fn flip_bit(&mut self, random: &mut Rng) {
         let index = self.records.durable.snapshot();
         let (name, end) = if index > Index::ZERO && random.bool() {
             (snapshot::name(GROUP, index), usize::MAX)
@@ -247,7 +251,7 @@ impl Disk {
     }
 
     /// Flips a bit where a file of the log has these bytes.
-    pub fn damage_entry(&mut self, bytes: &[u8]) {
+    pub(crate) fn damage_entry(&mut self, bytes: &[u8]) {
         let names = self.files.list(directory()).expect(NEVER_FAILS);
         let found = names.iter().filter(|name| name.ends_with(".log")).find_map(|name| {
             let content = self.files.bytes(name.as_ref())?;
@@ -261,7 +265,7 @@ impl Disk {
     }
 
     /// Returns the name of each file, with the space that it takes.
-    pub fn listing(&self) -> String {
+    pub(crate) fn listing(&self) -> String {
         let names = self.files.list(directory()).expect(NEVER_FAILS);
         let size_bytes = |name: &String| self.files.allocated_bytes(name.as_ref()).unwrap_or(0);
         Vec::from_iter(names.iter().map(|name| format!("{name} {}", size_bytes(name)))).join(", ")

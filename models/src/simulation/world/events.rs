@@ -17,7 +17,7 @@ const EVENTS_MAX: u64 = 3_000_000;
 
 impl World {
     /// Starts all nodes and clients.
-    pub fn start(&mut self) {
+    pub(crate) fn start(&mut self) {
         for node in 0..self.plan.nodes {
             let late_us = if node == 0 { self.plan.late_us } else { 0 };
             self.queue.after(late_us, Event::Restart(node));
@@ -28,19 +28,19 @@ impl World {
     }
 
     /// Processes all events before `end_us`.
-    pub fn run_until(&mut self, end_us: u64) -> Result<(), Violation> {
+    pub(crate) fn run_until(&mut self, end_us: u64) -> Result<(), Violation> {
         while self.queue.now_us() < end_us {
             self.next()?;
         }
         Ok(())
     }
 
-    pub fn run_for(&mut self, duration_us: u64) -> Result<(), Violation> {
+    pub(crate) fn run_for(&mut self, duration_us: u64) -> Result<(), Violation> {
         self.run_until(self.now_us() + duration_us)
     }
 
     /// Processes the remaining events of the present microsecond.
-    pub fn finish_instant(&mut self) -> Result<(), Violation> {
+    pub(crate) fn finish_instant(&mut self) -> Result<(), Violation> {
         while self.queue.is_due() {
             self.next()?;
         }
@@ -48,7 +48,7 @@ impl World {
     }
 
     /// Processes the next event.
-    pub fn next(&mut self) -> Result<(), Violation> {
+    pub(crate) fn next(&mut self) -> Result<(), Violation> {
         let _watched = watchdog::Step::start();
         let event = self.queue.next().expect("timers never stop");
         self.tally.events += 1;
@@ -65,7 +65,7 @@ impl World {
     }
 
     /// Runs `inject` after `delay_us`, unless the fault phase has ended by then.
-    pub fn schedule_fault(
+    pub(crate) fn schedule_fault(
         &mut self,
         delay_us: u64,
         inject: impl Fn(&mut World) -> Result<(), Violation> + 'static,
@@ -74,7 +74,7 @@ impl World {
     }
 
     /// Ends the fault phase. Scheduled faults are dropped, and so are the scheduled ends of link faults.
-    pub fn end_fault_phase(&mut self) {
+    pub(crate) fn end_fault_phase(&mut self) {
         self.converging = true;
     }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 /// What a violation is about, as far as that is known.
 #[derive(Clone, Copy, Default)]
-pub struct Dispute {
+pub(super) struct Dispute {
     pub entry: Option<Index>,
     pub ballot: Option<Ballot>,
     pub key: Option<u8>,
@@ -26,7 +26,7 @@ const FIRST_LINES: usize = 20;
 const LAST_LINES: usize = 20;
 
 /// Returns a heading, and the lines that concern the dispute. The last step is always among them.
-pub fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
+pub(super) fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
     let end = trace
         .partition_point(|line| dispute.until_us.is_none_or(|until_us| line.at_us <= until_us));
     let start = trace[..end].iter().rposition(|line| line.subject == Subject::NewCluster);

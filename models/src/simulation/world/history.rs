@@ -8,7 +8,7 @@ use quorate_terminal::counted;
 const SUSPICIONS_MAX: usize = 100;
 
 /// Returns a heading, and the lines.
-pub fn history(trace: &[Line]) -> Vec<String> {
+pub(super) fn history(trace: &[Line]) -> Vec<String> {
     let suspicions = trace.iter().filter(|line| line.subject == Subject::Suspicion).count();
     let omitted = suspicions.saturating_sub(SUSPICIONS_MAX);
     let mut heading = String::from("the faults, suspicions and elections of the whole run");

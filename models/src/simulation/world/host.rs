@@ -29,14 +29,14 @@ const LOG_PAUSE_US: u64 = 20_000;
 const IDENTITY_PAUSE_US: u64 = 1_000_000;
 
 /// The host of the node at the position `at`, during its turn.
-pub struct Machine<'a> {
+pub(super) struct Machine<'a> {
     pub world: &'a mut World,
     pub at: usize,
 }
 
 /// What the threads of a running node have been given. A crash loses it.
 #[derive(Clone, Default)]
-pub struct Threads {
+pub(crate) struct Threads {
     /// The batch that is being synced, and the number of the replica's writes in it.
     pub syncing: Batch,
     syncing_writes: usize,

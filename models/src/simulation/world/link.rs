@@ -18,13 +18,13 @@ use std::time::{Duration, Instant};
 const SPEED: u32 = 10;
 
 /// The longest time that a search waits for one node.
-pub const WAIT_US_MAX: u64 = 800_000 / SPEED as u64;
+pub(crate) const WAIT_US_MAX: u64 = 800_000 / SPEED as u64;
 
 /// A copy of the cluster file: the address of each node that it names.
-pub type File = BTreeMap<NodeId, SocketAddr>;
+pub(crate) type File = BTreeMap<NodeId, SocketAddr>;
 
 #[derive(Clone)]
-pub struct Socket {
+pub(crate) struct Socket {
     pub now: Instant,
     pub inbox: Vec<Datagram>,
     pub outbox: Vec<(SocketAddr, Rc<[u8]>)>,
@@ -32,7 +32,7 @@ pub struct Socket {
 
 /// The real link of a client, with a record of its requests and events.
 #[derive(Clone)]
-pub struct Link {
+pub(crate) struct Link {
     /// The number of the client.
     pub client: u64,
     pub cluster: Rc<Cluster>,
@@ -43,7 +43,7 @@ pub struct Link {
 }
 
 #[derive(Clone)]
-pub struct Sent {
+pub(crate) struct Sent {
     pub node: NodeId,
     pub number: u64,
     pub may_run: bool,
@@ -52,29 +52,29 @@ pub struct Sent {
 }
 
 /// Returns a virtual time as the clock of a client measures it.
-pub fn measured(time_us: u64) -> Duration {
+pub(super) fn measured(time_us: u64) -> Duration {
     Duration::from_micros(time_us) * SPEED
 }
 
 /// Returns the client and its count of requests, which the number of a simulated request contains.
-pub fn request_name(number: u64) -> (u64, u64) {
+pub(super) fn request_name(number: u64) -> (u64, u64) {
     ((number >> 40) % (1 << 20), (number >> 20) % (1 << 20))
 }
 
 impl Link {
-    pub fn new(client: u64, cluster: Rc<Cluster>, epoch: Instant, now_us: u64) -> Link {
+    pub(crate) fn new(client: u64, cluster: Rc<Cluster>, epoch: Instant, now_us: u64) -> Link {
         let socket =
             Socket { now: epoch + measured(now_us), inbox: Vec::new(), outbox: Vec::new() };
         let real = client::Link::with_endpoint(socket, &cluster, None, [client; 3]);
         Link { client, cluster, epoch, real, sent: Vec::new(), events: Vec::new() }
     }
 
-    pub fn socket(&mut self) -> &mut Socket {
+    pub(crate) fn socket(&mut self) -> &mut Socket {
         &mut self.real.endpoint
     }
 
     /// Returns the virtual time at which the clock of the client reaches `time`.
-    pub fn virtual_us(&self, time: Instant) -> u64 {
+    pub(crate) fn virtual_us(&self, time: Instant) -> u64 {
         let since = time.saturating_duration_since(self.epoch);
         since.as_nanos().div_ceil(1_000 * u128::from(SPEED)) as u64
     }

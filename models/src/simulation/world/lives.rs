@@ -17,7 +17,7 @@ use std::ops::Range;
 
 impl World {
     /// Checks the history of the present life, and marks its end in the trace.
-    pub fn end_life(&mut self) -> Result<(), Violation> {
+    pub(crate) fn end_life(&mut self) -> Result<(), Violation> {
         self.check_history()?;
         self.trace.note(self.queue.now_us(), Subject::NewCluster, || {
             "nemesis: formats the cluster again".to_string()
@@ -26,7 +26,7 @@ impl World {
     }
 
     /// Leaves all nodes but the founders in the earlier life. They keep running, but never restart.
-    pub fn leave_later_nodes_behind(&mut self) {
+    pub(crate) fn leave_later_nodes_behind(&mut self) {
         for node in &mut self.nodes[self.founders.count()..] {
             node.is_former = true;
             node.gone = true;
@@ -34,7 +34,7 @@ impl World {
     }
 
     /// Gives all founders new disks, and the cluster file `file`. Only those at the positions `started` can start.
-    pub fn start_life(&mut self, file: &File, started: Range<usize>) {
+    pub(crate) fn start_life(&mut self, file: &File, started: Range<usize>) {
         for at in 0..file.len() {
             let Node { address, incarnation, .. } = self.nodes[at];
             let gone = !started.contains(&at);
@@ -48,12 +48,12 @@ impl World {
     }
 
     /// Gives later lives the default number of sessions, which no run exceeds.
-    pub fn stop_evicting_sessions(&mut self) {
+    pub(crate) fn stop_evicting_sessions(&mut self) {
         self.plan.sessions.sessions_max = Limits::default().sessions_max;
     }
 
     /// Crashes a node, and starts `former`, a stopped node of an earlier life, in its place.
-    pub fn start_former_node(&mut self, at: usize, former: Node) -> Result<(), Violation> {
+    pub(crate) fn start_former_node(&mut self, at: usize, former: Node) -> Result<(), Violation> {
         self.crash(at)?;
         let incarnation = self.nodes[at].incarnation;
         self.nodes[at] = Node { incarnation, is_former: true, gone: false, ..former };
@@ -61,25 +61,25 @@ impl World {
     }
 
     /// Starts a client again, with the file of the new life. Its operation in progress is forgotten.
-    pub fn replace_client(&mut self, client: usize, file: &File) {
+    pub(crate) fn replace_client(&mut self, client: usize, file: &File) {
         self.clients[client].restart(Some(file), self.queue.now_us(), &mut self.ids);
     }
 
     /// Lets a running client read the file of the new life. If it has had a result, it must get no further one.
-    pub fn keep_client(&mut self, client: usize, file: &File) {
+    pub(crate) fn keep_client(&mut self, client: usize, file: &File) {
         let client = &mut self.clients[client];
         client.read_file(file, self.queue.now_us());
         client.is_former = client.has_result;
     }
 
     /// Starts the first client again, as the front of a node of the cluster `cluster_id`.
-    pub fn start_front(&mut self, cluster_id: ClusterId) {
+    pub(crate) fn start_front(&mut self, cluster_id: ClusterId) {
         self.replace_client(0, &self.file_of(0..self.founders.count()));
         self.clients[0].persist(Some(cluster_id));
     }
 
     /// Replaces the first client by one that restores. Returns the earlier one, which is paused from now on.
-    pub fn start_restorer(&mut self) -> Client {
+    pub(crate) fn start_restorer(&mut self) -> Client {
         let link = Link::new(
             restorer_number(self.ids.next()),
             self.cluster.clone(),
@@ -94,20 +94,20 @@ impl World {
     }
 
     /// Makes a client that [`World::start_restorer`] has paused the first one again.
-    pub fn resume_restorer(&mut self, mut restorer: Client) {
+    pub(crate) fn resume_restorer(&mut self, mut restorer: Client) {
         restorer.forget_timeout();
         self.clients[0] = restorer;
     }
 
     /// Lets the first client start a call that the reference does not check.
-    pub fn call_unchecked(&mut self, call: Call) -> Result<(), Violation> {
+    pub(crate) fn call_unchecked(&mut self, call: Call) -> Result<(), Violation> {
         self.callers.unchecked = None;
         self.clients[0].call(call, &self.plan, self.queue.now_us(), &mut self.random);
         self.turn(0)
     }
 
     /// The result of the latest [`World::call_unchecked`]; none while it waits.
-    pub fn unchecked_result(&self) -> Option<Result<Receipt, Unfinished>> {
+    pub(crate) fn unchecked_result(&self) -> Option<Result<Receipt, Unfinished>> {
         self.callers.unchecked
     }
 }

@@ -21,7 +21,7 @@ const KEY: &[u8] = b"load";
 
 /// What a client sends.
 #[derive(Clone, Copy, Debug)]
-pub struct Demand {
+pub(crate) struct Demand {
     pub per_second: u64,
     pub in_flight_max: usize,
     pub value_bytes: usize,
@@ -30,7 +30,7 @@ pub struct Demand {
 }
 
 #[derive(Clone)]
-pub struct Load {
+pub(crate) struct Load {
     proposer: Proposer<Link>,
     host: usize,
     pub demand: Demand,
@@ -49,7 +49,7 @@ pub struct Load {
 
 /// A request with its outcome. The value of a put starts with its tag.
 #[derive(Clone)]
-pub struct Ended {
+pub(crate) struct Ended {
     pub tag: u64,
     pub started_us: u64,
     pub ended_us: u64,
@@ -70,7 +70,7 @@ fn tag_of(entry: &[u8]) -> Option<u64> {
 
 impl World {
     /// Starts a client on the host of the node at the position `host`.
-    pub fn add_load(&mut self, host: usize, demand: Demand) {
+    pub(crate) fn add_load(&mut self, host: usize, demand: Demand) {
         let file = self.file_of(0..self.plan.nodes);
         let nodes = Vec::from_iter(file.keys().copied());
         let number = self.ids.next();
@@ -140,7 +140,7 @@ impl World {
     }
 
     /// Lets a load send a request now, beside its demand. `request` gets the value of a put, which this returns.
-    pub fn request(
+    pub(crate) fn request(
         &mut self,
         at: usize,
         key: &[u8],
@@ -158,24 +158,24 @@ impl World {
         value
     }
 
-    pub fn set_demand(&mut self, load: usize, demand: Demand) {
+    pub(crate) fn set_demand(&mut self, load: usize, demand: Demand) {
         self.loads[load].demand = demand;
     }
 
     /// Lets a load start no further request.
-    pub fn stop_load(&mut self, load: usize) {
+    pub(crate) fn stop_load(&mut self, load: usize) {
         self.loads[load].demand.in_flight_max = 0;
     }
 
     /// Returns the numbers of repeated puts and of misdirected requests of all loads, since the last call.
-    pub fn take_needless_requests(&mut self) -> (u64, u64) {
+    pub(crate) fn take_needless_requests(&mut self) -> (u64, u64) {
         let repeated = self.loads.iter_mut().map(|load| mem::take(&mut load.repeated)).sum();
         let misdirected = self.loads.iter_mut().map(|load| mem::take(&mut load.misdirected)).sum();
         (repeated, misdirected)
     }
 
     /// Fails if a put has run, although its client has concluded that it never does. The oracle checks the other replies.
-    pub fn check_outcomes(&mut self) -> Result<(), Violation> {
+    pub(crate) fn check_outcomes(&mut self) -> Result<(), Violation> {
         let decided = BTreeSet::from_iter(
             self.oracle.decided().iter().filter_map(|decided| tag_of(&decided.entry)),
         );

@@ -13,7 +13,7 @@ use quorate_core::protocol::{Ballot, Body, Config, Index, Log, NodeId, Replica, 
 
 impl World {
     /// The latest roster that a running node has entered.
-    pub fn roster(&self) -> Roster {
+    pub(crate) fn roster(&self) -> Roster {
         let replicas = self.nodes.iter().filter_map(Node::replica);
         let latest = replicas.max_by_key(|replica| replica.roster_number());
         match latest.filter(|replica| replica.roster_number() > 0) {
@@ -23,7 +23,7 @@ impl World {
     }
 
     /// The replicas of the members of the latest roster that are running and have their disks.
-    pub fn members(&self) -> impl Iterator<Item = &Replica<Store>> {
+    pub(crate) fn members(&self) -> impl Iterator<Item = &Replica<Store>> {
         let healthy = self.nodes.iter().filter(|node| node.is_healthy());
         let members = self.roster().members;
         healthy.filter_map(Node::replica).filter(move |replica| {
@@ -33,12 +33,12 @@ impl World {
     }
 
     /// The replicas among [`World::members`] that vote.
-    pub fn voters(&self) -> impl Iterator<Item = &Replica<Store>> {
+    pub(crate) fn voters(&self) -> impl Iterator<Item = &Replica<Store>> {
         self.members().filter(|replica| replica.votes())
     }
 
     /// The positions of the voters of the latest roster that are running and have their disks.
-    pub fn voter_positions(&self) -> Vec<usize> {
+    pub(crate) fn voter_positions(&self) -> Vec<usize> {
         let members = self.roster().members;
         let votes = |node| members.position(node).is_some_and(|at| members.votes(at));
         let nodes = self.members().map(|replica| replica.config().node);
@@ -46,20 +46,20 @@ impl World {
     }
 
     /// The number of members of the first roster. They have the first positions.
-    pub fn founder_count(&self) -> usize {
+    pub(crate) fn founder_count(&self) -> usize {
         self.founders.count()
     }
 
     /// Whether some founder knows that all have recorded each other's disks, and half of them have recorded
     /// that. Then no founder is needed any more.
-    pub fn has_formed(&self) -> bool {
+    pub(crate) fn has_formed(&self) -> bool {
         let founders = &self.nodes[..self.founders.count()];
         let knows = |node: &&Node| node.disk.identity.record.is_admitted;
         founders.iter().filter(knows).count() >= self.founders.quorum() || self.decided_count() > 0
     }
 
     /// Whether no node has led in the latest roster, or a log ends with the stop-sign of a later one.
-    pub fn may_change(&self) -> bool {
+    pub(crate) fn may_change(&self) -> bool {
         let number = self.roster().number;
         let ends_sealed = |log: &Log| {
             let last = Index(log.accepted().0.saturating_sub(1)).max(log.first());
@@ -74,7 +74,7 @@ impl World {
     }
 
     /// The position of the node that leads under the highest ballot.
-    pub fn leader(&self) -> Option<usize> {
+    pub(crate) fn leader(&self) -> Option<usize> {
         let leads = |node: &Node| node.replica().and_then(|replica| replica.status().leads);
         let leading =
             self.nodes.iter().enumerate().filter_map(|(at, node)| Some((leads(node)?, at)));
@@ -82,33 +82,38 @@ impl World {
     }
 
     /// The highest ballot under which a node leads.
-    pub fn highest_leadership(&self) -> Option<Ballot> {
+    pub(crate) fn highest_leadership(&self) -> Option<Ballot> {
         let replicas = self.nodes.iter().filter_map(Node::replica);
         replicas.filter_map(|replica| replica.status().leads).max()
     }
 
     /// The number of ballots under which a node has led.
-    pub fn leaderships(&self) -> usize {
+    pub(crate) fn leaderships(&self) -> usize {
         self.oracle.leaderships().count()
     }
 
     /// Returns a correct cluster file with the nodes at these positions.
-    pub fn file_of(&self, positions: impl Iterator<Item = usize>) -> File {
+    pub(crate) fn file_of(&self, positions: impl Iterator<Item = usize>) -> File {
         positions.map(|at| (node_at(at), self.nodes[at].address)).collect()
     }
 
     /// Requests a change to `roster` from a node, which may refuse.
-    pub fn request_change(&mut self, at: usize, roster: &Roster) -> Result<(), Violation> {
+    pub(crate) fn request_change(&mut self, at: usize, roster: &Roster) -> Result<(), Violation> {
         self.take_turn(at, |driver, host| _ = driver.groups.change(host, 0, roster))
     }
 
     /// Requests that a leader hands over to the node `to`. Without one, drains the leader.
-    pub fn hand_over(&mut self, leader: usize, to: Option<NodeId>) -> Result<(), Violation> {
+    pub(crate) fn hand_over(&mut self, leader: usize, to: Option<NodeId>) -> Result<(), Violation> {
         self.take_turn(leader, |driver, host| driver.groups.hand_over(host, 0, to))
     }
 
     /// Gives a leader `count` writes of `entry` in one turn.
-    pub fn propose(&mut self, leader: usize, entry: &[u8], count: u64) -> Result<(), Violation> {
+    pub(crate) fn propose(
+        &mut self,
+        leader: usize,
+        entry: &[u8],
+        count: u64,
+    ) -> Result<(), Violation> {
         self.take_turn(leader, |driver, host| {
             for number in 0..count {
                 // No client has this call, so the replies are dropped.

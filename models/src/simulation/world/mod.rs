@@ -39,18 +39,18 @@ mod trace;
 mod turns;
 mod volumes;
 
-pub use ailments::Ailment;
-pub use checks::Violation;
-pub use client::{Call, Client};
-pub use datagrams::node_address;
-pub use level_2::{ALL, LEASE_US_MAX, encoded, same};
-pub use link::{File, WAIT_US_MAX};
-pub use load::{Demand, Ended, Load};
-pub use network::LinkFault;
-pub use node::{Node, node_at, position};
-pub use run::Run;
-pub use selection::Selection;
-pub use volumes::Volume;
+pub(super) use ailments::Ailment;
+pub(super) use checks::Violation;
+pub(super) use client::{Call, Client};
+pub(super) use datagrams::node_address;
+pub(super) use level_2::{ALL, LEASE_US_MAX, encoded, same};
+pub(super) use link::{File, WAIT_US_MAX};
+pub(super) use load::{Demand, Ended, Load};
+pub(super) use network::LinkFault;
+pub(super) use node::{Node, node_at, position};
+pub(crate) use run::Run;
+pub(crate) use selection::Selection;
+pub(super) use volumes::Volume;
 
 use crate::simulation::plan::{Fault, Plan};
 use crate::simulation::tally::{Case, Period, Tally};
@@ -74,7 +74,7 @@ use trace::{Subject, Trace};
 
 /// The state of a run.
 #[derive(Clone)]
-pub struct World {
+pub(crate) struct World {
     plan: Plan,
     random: Rng,
     selection: Selection,
@@ -115,7 +115,7 @@ pub struct World {
 
 impl World {
     /// Creates a cluster whose nodes have not started yet. `is_traced`: whether to record its steps as text.
-    pub fn new(mut plan: Plan, random: Rng, selection: Selection, is_traced: bool) -> World {
+    pub(crate) fn new(mut plan: Plan, random: Rng, selection: Selection, is_traced: bool) -> World {
         let founders = plan.limits.members.count();
         plan.known = (0..founders).collect();
         let (file, epoch): (File, _) =
@@ -162,106 +162,106 @@ impl World {
     }
 
     /// Microseconds since the start.
-    pub fn now_us(&self) -> u64 {
+    pub(crate) fn now_us(&self) -> u64 {
         self.queue.now_us()
     }
 
     /// The number of decided entries so far.
-    pub fn decided_count(&self) -> u64 {
+    pub(crate) fn decided_count(&self) -> u64 {
         self.oracle.decided().len() as u64
     }
 
     /// The decided entries from the one at `index` on.
-    pub fn decided_from(&self, index: usize) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn decided_from(&self, index: usize) -> impl Iterator<Item = &[u8]> {
         self.oracle.decided().iter().skip(index).map(|decided| &decided.entry[..])
     }
 
     /// Adds a fault or an action of the operator to the trace.
-    pub fn note(&mut self, line: impl FnOnce() -> String) {
+    pub(crate) fn note(&mut self, line: impl FnOnce() -> String) {
         self.trace.note(self.queue.now_us(), Subject::Fault, line);
     }
 
     /// Adds a line that only the whole trace shows.
-    pub fn note_measurement(&mut self, line: impl FnOnce() -> String) {
+    pub(crate) fn note_measurement(&mut self, line: impl FnOnce() -> String) {
         self.trace.note(self.queue.now_us(), Subject::Routine, line);
     }
 
     /// The parameters of the run, as the phases so far have changed them.
-    pub fn plan(&self) -> &Plan {
+    pub(crate) fn plan(&self) -> &Plan {
         &self.plan
     }
 
     /// The generator of the run. Each draw changes all later events.
-    pub fn random(&mut self) -> &mut Rng {
+    pub(crate) fn random(&mut self) -> &mut Rng {
         &mut self.random
     }
 
     /// Draws a number from a range of the plan.
-    pub fn draw(&mut self, range: impl FnOnce(&Plan) -> &Range<u64>) -> u64 {
+    pub(crate) fn draw(&mut self, range: impl FnOnce(&Plan) -> &Range<u64>) -> u64 {
         self.random.u64(range(&self.plan).clone())
     }
 
     /// Draws the position of any node.
-    pub fn draw_node(&mut self) -> usize {
+    pub(crate) fn draw_node(&mut self) -> usize {
         self.random.usize(0..self.plan.nodes)
     }
 
     /// All nodes, by position.
-    pub fn nodes(&self) -> &[Node] {
+    pub(crate) fn nodes(&self) -> &[Node] {
         &self.nodes
     }
 
-    pub fn clients(&self) -> &[Client] {
+    pub(crate) fn clients(&self) -> &[Client] {
         &self.clients
     }
 
-    pub fn loads(&self) -> &[Load] {
+    pub(crate) fn loads(&self) -> &[Load] {
         &self.loads
     }
 
     /// The running counts. Unlike [`World::total`], they lack the sums that are known only at the end.
-    pub fn tally(&self) -> &Tally {
+    pub(crate) fn tally(&self) -> &Tally {
         &self.tally
     }
 
     /// The counts of the whole run so far.
-    pub fn total(&self) -> Tally {
+    pub(crate) fn total(&self) -> Tally {
         let (virtual_us, decided) = (self.queue.now_us(), self.decided_count());
         let operations = self.tally.operations + self.history.len() as u64;
         Tally { seeds: 1, virtual_us, decided, operations, ..self.tally.clone() }
     }
 
     /// A hash of all steps so far.
-    pub fn trace_hash(&self) -> u64 {
+    pub(crate) fn trace_hash(&self) -> u64 {
         self.trace.hash()
     }
 
-    pub fn count_injected(&mut self, fault: Fault) {
+    pub(crate) fn count_injected(&mut self, fault: Fault) {
         self.tally.injected(fault);
     }
 
     /// Counts a fault that had an effect. Call it once for each fault.
-    pub fn count_effective(&mut self, fault: Fault) {
+    pub(crate) fn count_effective(&mut self, fault: Fault) {
         self.tally.effective(fault);
     }
 
-    pub fn count_case(&mut self, case: Case) {
+    pub(crate) fn count_case(&mut self, case: Case) {
         self.tally.cases.count(case);
     }
 
     /// Records the longest wait of a client in a period.
-    pub fn record_wait(&mut self, period: Period, wait_us: u64) {
+    pub(crate) fn record_wait(&mut self, period: Period, wait_us: u64) {
         self.tally.waited(period, wait_us);
     }
 
     /// Removes a fault from those that the nemesis draws.
-    pub fn exclude_fault(&mut self, excluded: Fault) {
+    pub(crate) fn exclude_fault(&mut self, excluded: Fault) {
         self.plan.faults.retain(|(fault, _)| *fault != excluded);
     }
 
     /// Runs `trial`, and then undoes all but its counts, its draws and its part of the hash. After a violation,
     /// undoes nothing, so that the trace leads to the violation.
-    pub fn try_and_undo(
+    pub(crate) fn try_and_undo(
         &mut self,
         trial: impl FnOnce(&mut World) -> Result<(), Violation>,
     ) -> Result<(), Violation> {

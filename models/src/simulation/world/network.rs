@@ -7,7 +7,7 @@ use std::fmt;
 
 /// The links between all ordered pairs of nodes, and their current faults.
 #[derive(Clone)]
-pub struct Links {
+pub(super) struct Links {
     nodes: usize,
     links: Vec<Link>,
     /// The current faults, each with the id that ends it.
@@ -26,7 +26,7 @@ struct Link {
 
 /// A fault of links.
 #[derive(Clone)]
-pub struct LinkFault {
+pub(crate) struct LinkFault {
     pub fault: Fault,
     /// Ordered pairs of positions whose link is cut.
     pub cuts: Vec<(usize, usize)>,
@@ -46,7 +46,7 @@ pub struct LinkFault {
 
 impl LinkFault {
     /// A fault that affects nothing.
-    pub fn new(fault: Fault) -> LinkFault {
+    pub(crate) fn new(fault: Fault) -> LinkFault {
         LinkFault {
             fault,
             cuts: Vec::new(),
@@ -123,24 +123,24 @@ const SMALL_BYTES_MAX: usize = 1_000;
 const REPLAY_AFTER_US_MAX: u64 = 3_000_000;
 
 impl Links {
-    pub fn new(nodes: usize, behaviour: Network) -> Links {
+    pub(super) fn new(nodes: usize, behaviour: Network) -> Links {
         let links = vec![Link::default(); nodes * nodes];
         Links { nodes, links, active: Vec::new(), behaviour }
     }
 
     /// Sets how links behave between faults.
-    pub fn set_behaviour(&mut self, behaviour: Network) {
+    pub(super) fn set_behaviour(&mut self, behaviour: Network) {
         self.behaviour = behaviour;
     }
 
     /// Sets of how many of 1000 datagrams a copy arrives much later. Returns the previous number.
-    pub fn set_replay(&mut self, replay: u64) -> u64 {
+    pub(super) fn set_replay(&mut self, replay: u64) -> u64 {
         std::mem::replace(&mut self.behaviour.replay, replay)
     }
 
     /// Draws whether a copy of a datagram arrives much later, even if the link is cut by then.
     /// Returns the copy's delay.
-    pub fn replay_delay_us(behaviour: &Network, random: &mut Rng) -> Option<u64> {
+    pub(super) fn replay_delay_us(behaviour: &Network, random: &mut Rng) -> Option<u64> {
         if behaviour.replay == 0 || random.u64(0..1000) >= behaviour.replay {
             return None;
         }
@@ -148,22 +148,22 @@ impl Links {
         Some(random.u64(0..REPLAY_AFTER_US_MAX >> halvings))
     }
 
-    pub fn start(&mut self, id: u64, fault: LinkFault) {
+    pub(super) fn start(&mut self, id: u64, fault: LinkFault) {
         self.active.push((id, fault));
     }
 
     /// Ends one fault.
-    pub fn end(&mut self, id: u64) {
+    pub(super) fn end(&mut self, id: u64) {
         self.active.retain(|(other, _)| *other != id);
     }
 
     /// Ends all faults. Returns whether there was one.
-    pub fn end_all(&mut self) -> bool {
+    pub(super) fn end_all(&mut self) -> bool {
         !std::mem::take(&mut self.active).is_empty()
     }
 
     /// Sends a datagram. Calls `arrives` with a delay for each copy that arrives, if any.
-    pub fn send<M: Clone>(
+    pub(super) fn send<M: Clone>(
         &mut self,
         (from, to): (usize, usize),
         (message, size_bytes): (M, usize),

@@ -16,7 +16,7 @@ use std::net::SocketAddr;
 
 /// A simulated node. Its disk survives crashes.
 #[derive(Clone)]
-pub struct Node {
+pub(crate) struct Node {
     /// None while the node is down, and during its turn.
     pub(super) driver: Option<Box<Driver>>,
     pub(super) disk: Disk,
@@ -63,7 +63,7 @@ pub struct Node {
 
 /// The clock of a node, whose rate may be wrong.
 #[derive(Clone)]
-pub struct Clock {
+pub(super) struct Clock {
     percent: u64,
     /// The virtual time of the last change of the rate, and what the clock showed then.
     changed_us: u64,
@@ -71,32 +71,32 @@ pub struct Clock {
 }
 
 impl Clock {
-    pub fn percent(&self) -> u64 {
+    pub(super) fn percent(&self) -> u64 {
         self.percent
     }
 
-    pub fn set_percent(&mut self, percent: u64, now_us: u64) {
+    pub(super) fn set_percent(&mut self, percent: u64, now_us: u64) {
         *self = Clock { percent, changed_us: now_us, shown_us: self.read_us(now_us) };
     }
 
     /// Returns what the clock shows at a virtual time.
-    pub fn read_us(&self, now_us: u64) -> u64 {
+    pub(super) fn read_us(&self, now_us: u64) -> u64 {
         self.shown_us + (now_us - self.changed_us) * self.percent / 100
     }
 
     /// Returns the virtual time in which the clock advances by `duration_us`.
-    pub fn real_duration_us(&self, duration_us: u64) -> u64 {
+    pub(super) fn real_duration_us(&self, duration_us: u64) -> u64 {
         (duration_us * 100).div_ceil(self.percent)
     }
 }
 
 /// Returns the position of a node.
-pub fn position(node: NodeId) -> usize {
+pub(crate) fn position(node: NodeId) -> usize {
     usize::from(node.0) - 1
 }
 
 /// Returns the id of the node at a position.
-pub fn node_at(position: usize) -> NodeId {
+pub(crate) fn node_at(position: usize) -> NodeId {
     NodeId(position as u16 + 1)
 }
 
@@ -132,54 +132,54 @@ impl Node {
     }
 
     /// The replica, unless the node is down or of an earlier life.
-    pub fn replica(&self) -> Option<&Replica<Store>> {
+    pub(crate) fn replica(&self) -> Option<&Replica<Store>> {
         if self.is_former { None } else { Some(self.driver.as_ref()?.groups.at(0).replica()) }
     }
 
     /// Whether the node runs, in any life of the cluster.
-    pub fn is_up(&self) -> bool {
+    pub(crate) fn is_up(&self) -> bool {
         self.driver.is_some()
     }
 
     /// Whether the node runs, and admission has let its replica take part.
-    pub fn takes_part(&self) -> bool {
+    pub(crate) fn takes_part(&self) -> bool {
         self.driver.as_ref().is_some_and(|driver| driver.groups.all_take_part())
     }
 
     /// Whether the node was removed and shut down.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         self.gone
     }
 
     /// None while the node is down.
-    pub fn driver(&self) -> Option<&Driver> {
+    pub(crate) fn driver(&self) -> Option<&Driver> {
         self.driver.as_deref()
     }
 
-    pub fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
 
-    pub fn ailment(&self) -> Option<Ailment> {
+    pub(crate) fn ailment(&self) -> Option<Ailment> {
         self.ailment
     }
 
-    pub fn disk(&self) -> &Disk {
+    pub(crate) fn disk(&self) -> &Disk {
         &self.disk
     }
 
     /// The number of the node's disk.
-    pub fn disk_id(&self) -> DiskId {
+    pub(crate) fn disk_id(&self) -> DiskId {
         self.disk.identity.record.disk
     }
 
     /// Whether the node can never take part again.
-    pub fn has_lost_its_disk(&self) -> bool {
+    pub(crate) fn has_lost_its_disk(&self) -> bool {
         self.wiped || self.disk.damaged
     }
 
     /// Whether the node is running and has its disk.
-    pub fn is_healthy(&self) -> bool {
+    pub(crate) fn is_healthy(&self) -> bool {
         self.replica().is_some() && !self.has_lost_its_disk()
     }
 }

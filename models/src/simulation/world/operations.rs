@@ -92,40 +92,40 @@ impl World {
     }
 
     /// Lets a client start operations until `until_us`, and give up none of them.
-    pub fn continue_client(&mut self, client: usize, until_us: u64) {
+    pub(crate) fn continue_client(&mut self, client: usize, until_us: u64) {
         self.clients[client].continue_until(until_us);
         self.rest(client);
     }
 
     /// Sets the pause of clients between operations.
-    pub fn set_think_time(&mut self, think_us: Range<u64>) {
+    pub(crate) fn set_think_time(&mut self, think_us: Range<u64>) {
         self.plan.think_us = think_us;
     }
 
     /// Sets the time after which a client without a reply tries another node.
-    pub fn set_client_timeout(&mut self, timeout_us: u64) {
+    pub(crate) fn set_client_timeout(&mut self, timeout_us: u64) {
         self.plan.client_timeout_us = timeout_us;
     }
 
     /// Sets the chance, per mille, that a client starts an operation at a random known node.
-    pub fn set_switch_chance(&mut self, chance: u64) {
+    pub(crate) fn set_switch_chance(&mut self, chance: u64) {
         self.plan.switch_node = chance;
     }
 
     /// Sets the positions of the nodes at which clients may start an operation.
-    pub fn set_known_nodes(&mut self, positions: impl Iterator<Item = usize>) {
+    pub(crate) fn set_known_nodes(&mut self, positions: impl Iterator<Item = usize>) {
         self.plan.known = positions.collect();
     }
 
     /// Lets all running clients read a cluster file.
-    pub fn give_clients_file(&mut self, file: &File) {
+    pub(crate) fn give_clients_file(&mut self, file: &File) {
         for client in &mut self.clients {
             client.read_file(file, self.queue.now_us());
         }
     }
 
     /// Starts all clients again, with a cluster file. Their writes in progress are indeterminate.
-    pub fn restart_clients(&mut self, file: &File) {
+    pub(crate) fn restart_clients(&mut self, file: &File) {
         for client in &mut self.clients {
             self.history.extend(client.restart(Some(file), self.queue.now_us(), &mut self.ids));
         }
@@ -133,7 +133,7 @@ impl World {
 
     /// Starts the first client again, with exactly the running members in its file. Its deadlines measure
     /// the cluster alone. The other clients get more time, because they must find the leader first.
-    pub fn forget_stopped_nodes(&mut self) -> Result<(), Violation> {
+    pub(crate) fn forget_stopped_nodes(&mut self) -> Result<(), Violation> {
         let nodes = &self.nodes;
         self.plan.known.retain(|at| nodes[*at].replica().is_some());
         let running = (0..self.plan.nodes).filter(|at| nodes[*at].is_healthy());

@@ -10,12 +10,12 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 /// A fault that is injected later. Copies of a world share it.
-pub type Injection = Rc<dyn Fn(&mut World) -> Result<(), Violation>>;
+pub(super) type Injection = Rc<dyn Fn(&mut World) -> Result<(), Violation>>;
 
 /// An event in virtual time.
 #[allow(missing_docs, reason = "the names describe the fields")]
 #[derive(Clone)]
-pub enum Event {
+pub(super) enum Event {
     Deliver(Datagram),
     Repeat(usize, Box<MessageCopy>),
     Turn(usize),
@@ -37,7 +37,7 @@ pub enum Event {
 
 /// Events in order of time; at equal times, in order of scheduling.
 #[derive(Clone)]
-pub struct Queue<E> {
+pub(super) struct Queue<E> {
     /// The time of each event (64 bits), the count of `scheduled` (32) and the slot in `events` (32).
     /// Unlike a tuple, one number is compared without branches.
     heap: BinaryHeap<Reverse<u128>>,
@@ -50,7 +50,7 @@ pub struct Queue<E> {
 
 impl<E> Queue<E> {
     /// An empty queue at time zero.
-    pub fn new() -> Queue<E> {
+    pub(super) fn new() -> Queue<E> {
         Queue {
             heap: BinaryHeap::new(),
             events: Vec::new(),
@@ -61,17 +61,17 @@ impl<E> Queue<E> {
     }
 
     /// Microseconds of virtual time since the start.
-    pub fn now_us(&self) -> u64 {
+    pub(super) fn now_us(&self) -> u64 {
         self.now_us
     }
 
     /// Whether another event has the present time.
-    pub fn is_due(&self) -> bool {
+    pub(super) fn is_due(&self) -> bool {
         self.heap.peek().is_some_and(|Reverse(key)| (key >> 64) as u64 == self.now_us)
     }
 
     /// Schedules `event` in `delay_us` from now.
-    pub fn after(&mut self, delay_us: u64, event: E) {
+    pub(super) fn after(&mut self, delay_us: u64, event: E) {
         let slot = match self.free.pop() {
             Some(slot) => {
                 self.events[slot as usize] = Some(event);
@@ -88,7 +88,7 @@ impl<E> Queue<E> {
     }
 
     /// Removes the next event, and advances time to it.
-    pub fn next(&mut self) -> Option<E> {
+    pub(super) fn next(&mut self) -> Option<E> {
         let Reverse(key) = self.heap.pop()?;
         let (time_us, slot) = ((key >> 64) as u64, key as u32);
         self.now_us = time_us;

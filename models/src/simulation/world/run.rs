@@ -9,7 +9,7 @@ use super::trace::Line;
 use crate::guard::guarded;
 
 /// A finished run.
-pub struct Run<T> {
+pub(crate) struct Run<T> {
     /// Its measurements, or the violated property with details.
     pub result: Result<T, Violation>,
     /// All steps, if they were requested.
@@ -21,7 +21,10 @@ pub struct Run<T> {
 
 impl<T> Run<T> {
     /// Runs `run` on `world`. A panic counts as a violation.
-    pub fn of(mut world: World, run: impl FnOnce(&mut World) -> Result<T, Violation>) -> Run<T> {
+    pub(crate) fn of(
+        mut world: World,
+        run: impl FnOnce(&mut World) -> Result<T, Violation>,
+    ) -> Run<T> {
         let result = guarded(|| run(&mut world)).unwrap_or_else(|panic| {
             // The driver finishes its turn after a violation, and may fail on that.
             Err(world.violation.take().unwrap_or(panic.to_string()))
@@ -32,7 +35,7 @@ impl<T> Run<T> {
 
     /// The steps that concern the violation, and then the faults, suspicions and elections of the whole
     /// run. Each part has a heading.
-    pub fn explanation(&self) -> Vec<String> {
+    pub(crate) fn explanation(&self) -> Vec<String> {
         // The text of an entry comes from the core, which may be the cause of the violation.
         let mut lines = guarded(|| excerpt::excerpt(&self.trace, self.dispute)).unwrap_or_default();
         lines.push(String::new());

@@ -10,7 +10,7 @@ use fastrand::Rng;
 
 /// The faults that a run has. The default has all.
 #[derive(Clone, Default)]
-pub struct Selection {
+pub(crate) struct Selection {
     /// The states of the generator in the run with all faults, each with the faults that it could
     /// draw.
     states: Vec<(u64, Vec<(Fault, u32)>)>,
@@ -24,12 +24,12 @@ pub struct Selection {
 
 impl Selection {
     /// The number of faults that were drawn.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.count
     }
 
     /// Selects some of the faults of the finished run that this selection is from.
-    pub fn only(&self, numbers: &[usize]) -> Selection {
+    pub(crate) fn only(&self, numbers: &[usize]) -> Selection {
         Selection {
             states: self.states.clone(),
             passed: 0,
@@ -41,7 +41,7 @@ impl Selection {
 
 impl World {
     /// Lets the following draws be those of the run with all faults.
-    pub fn align_draws(&mut self) {
+    pub(crate) fn align_draws(&mut self) {
         let selection = &mut self.selection;
         match selection.states.get(selection.passed) {
             Some((state, faults)) => {
@@ -54,7 +54,7 @@ impl World {
     }
 
     /// Numbers the next fault, and returns whether this run has it. `name`: its text in the trace.
-    pub fn selects_fault(&mut self, name: impl FnOnce() -> String) -> bool {
+    pub(crate) fn selects_fault(&mut self, name: impl FnOnce() -> String) -> bool {
         self.selection.count += 1;
         let Selection { count, ref numbers, .. } = self.selection;
         let is_selected = numbers.as_ref().is_none_or(|numbers| numbers.contains(&count));

@@ -38,7 +38,7 @@ impl World {
 
     /// Starts a node from its disk, unless it is running. The node must reject a damaged disk, and
     /// accept any other.
-    pub fn restart(&mut self, at: usize) -> Result<(), Violation> {
+    pub(crate) fn restart(&mut self, at: usize) -> Result<(), Violation> {
         self.limit_disk(at);
         let node = &mut self.nodes[at];
         if node.is_up() || node.gone {
@@ -95,7 +95,7 @@ impl World {
     }
 
     /// Crashes a node, which may lose its unsynced records.
-    pub fn crash(&mut self, at: usize) -> Result<(), Violation> {
+    pub(crate) fn crash(&mut self, at: usize) -> Result<(), Violation> {
         self.limit_disk(at);
         let Node { disk, threads, .. } = &mut self.nodes[at];
         let has_written = !threads.syncing.is_empty();
@@ -133,7 +133,7 @@ impl World {
     }
 
     /// Shuts down a node forever.
-    pub fn shut_down(&mut self, at: usize) -> Result<(), Violation> {
+    pub(crate) fn shut_down(&mut self, at: usize) -> Result<(), Violation> {
         self.note(|| format!("nemesis: shuts down n{} forever", at + 1));
         self.nodes[at].gone = true;
         match self.nodes[at].replica().is_some() {
@@ -143,12 +143,12 @@ impl World {
     }
 
     /// Lets a node that was shut down start again.
-    pub fn allow_restart(&mut self, at: usize) {
+    pub(crate) fn allow_restart(&mut self, at: usize) {
         self.nodes[at].gone = false;
     }
 
     /// Schedules a [restart](World::restart).
-    pub fn restart_after(&mut self, at: usize, delay_us: u64) {
+    pub(crate) fn restart_after(&mut self, at: usize, delay_us: u64) {
         self.queue.after(delay_us, Event::Restart(at));
     }
 }

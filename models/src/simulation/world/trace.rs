@@ -16,14 +16,14 @@ use std::ops::Range;
 
 /// The steps of a run.
 #[derive(Clone, Default)]
-pub struct Trace {
+pub(super) struct Trace {
     hasher: WordHasher,
     /// None unless the text was requested.
     lines: Option<Vec<Line>>,
 }
 
 #[derive(Clone)]
-pub struct Line {
+pub(crate) struct Line {
     pub at_us: u64,
     pub subject: Subject,
     pub text: String,
@@ -33,7 +33,7 @@ pub struct Line {
 
 /// What a line is about.
 #[derive(Clone, PartialEq)]
-pub enum Subject {
+pub(crate) enum Subject {
     /// Heartbeats, timers and completed syncs.
     Routine,
     /// A fault, an action of the operator, or the start of a node.
@@ -61,12 +61,12 @@ pub enum Subject {
 
 impl Trace {
     /// `has_text`: whether to record lines.
-    pub fn new(has_text: bool) -> Trace {
+    pub(super) fn new(has_text: bool) -> Trace {
         Trace { lines: has_text.then(Vec::new), ..Trace::default() }
     }
 
     /// Records an input of the replica at a position.
-    pub fn input(&mut self, at_us: u64, at: usize, input: &Input<'_>) {
+    pub(super) fn input(&mut self, at_us: u64, at: usize, input: &Input<'_>) {
         (at_us, at).hash(&mut self.hasher);
         input.hash(&mut self.hasher);
         if let Some(lines) = &mut self.lines {
@@ -76,7 +76,7 @@ impl Trace {
     }
 
     /// Records what a step has changed. `elected`: the ballot that the node has started to lead.
-    pub fn changes(
+    pub(super) fn changes(
         &mut self,
         at_us: u64,
         node: NodeId,
@@ -101,7 +101,12 @@ impl Trace {
     }
 
     /// Records the suspicions that a step of `replica` has changed, with the timeouts of their detectors.
-    pub fn suspicions(&mut self, at_us: u64, replica: &Replica<Store>, changed: &[Suspicion]) {
+    pub(super) fn suspicions(
+        &mut self,
+        at_us: u64,
+        replica: &Replica<Store>,
+        changed: &[Suspicion],
+    ) {
         let node = replica.config().node;
         for &Suspicion { peer, suspected } in changed {
             self.note(at_us, Subject::Suspicion, || {
@@ -114,12 +119,12 @@ impl Trace {
     }
 
     /// Records that a node starts to write `records`.
-    pub fn write(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
+    pub(super) fn write(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
         self.note_records(at_us, records, |record| format!("{node} writes {record}"));
     }
 
     /// Records that `records` have become durable.
-    pub fn sync(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
+    pub(super) fn sync(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
         self.note_records(at_us, records, |record| format!("{node} has synced {record}"));
     }
 
@@ -132,24 +137,24 @@ impl Trace {
     }
 
     /// Records a line of text.
-    pub fn note(&mut self, at_us: u64, subject: Subject, text: impl FnOnce() -> String) {
+    pub(super) fn note(&mut self, at_us: u64, subject: Subject, text: impl FnOnce() -> String) {
         if let Some(lines) = &mut self.lines {
             lines.push(Line { at_us, subject, text: text(), is_input: false });
         }
     }
 
     /// Continues with the hash of a discarded copy of the run. Its lines do not lead to the later steps.
-    pub fn take_hash(&mut self, copy: &Trace) {
+    pub(super) fn take_hash(&mut self, copy: &Trace) {
         self.hasher = copy.hasher;
     }
 
     /// A hash of all inputs of all replicas: the same for the same run, in every build.
-    pub fn hash(&self) -> u64 {
+    pub(super) fn hash(&self) -> u64 {
         self.hasher.finish()
     }
 
     /// All lines, in order; none unless they were requested.
-    pub fn into_lines(self) -> Vec<Line> {
+    pub(super) fn into_lines(self) -> Vec<Line> {
         self.lines.unwrap_or_default()
     }
 }

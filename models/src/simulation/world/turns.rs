@@ -102,7 +102,7 @@ impl World {
     }
 
     /// Delivers the waiting events to a node, if its pause is over. They share one turn.
-    pub fn resume(&mut self, at: usize) {
+    pub(crate) fn resume(&mut self, at: usize) {
         let node = &mut self.nodes[at];
         if node.paused_until_us <= self.queue.now_us() {
             node.busy_until_us = self.queue.now_us() + 1;

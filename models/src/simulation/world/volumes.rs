@@ -7,7 +7,7 @@ use crate::simulation::plan::Plan;
 const AMPLE_BYTES: u64 = 1 << 40;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Volume {
+pub(crate) struct Volume {
     pub size_bytes: u64,
     /// The files of other programs.
     pub others_bytes: u64,
@@ -17,7 +17,7 @@ pub struct Volume {
 
 impl Volume {
     /// Returns the volumes at the start of a run.
-    pub fn all_of(plan: &Plan) -> Vec<Volume> {
+    pub(crate) fn all_of(plan: &Plan) -> Vec<Volume> {
         let mut sizes_bytes = plan.volumes.sizes_bytes.clone();
         if sizes_bytes.is_empty() {
             sizes_bytes = vec![AMPLE_BYTES; plan.nodes];
@@ -27,30 +27,30 @@ impl Volume {
     }
 
     /// What the other programs leave to the nodes.
-    pub fn left_bytes(&self) -> u64 {
+    pub(crate) fn left_bytes(&self) -> u64 {
         if self.is_contested { 0 } else { self.size_bytes.saturating_sub(self.others_bytes) }
     }
 }
 
 impl World {
-    pub fn volume(&self, at: usize) -> Volume {
+    pub(crate) fn volume(&self, at: usize) -> Volume {
         self.volumes[at % self.volumes.len()]
     }
 
-    pub fn set_volume(&mut self, at: usize, volume: Volume) {
+    pub(crate) fn set_volume(&mut self, at: usize, volume: Volume) {
         self.note(|| format!("{} has {volume:?}", node_at(at)));
         let count = self.volumes.len();
         self.volumes[at % count] = volume;
     }
 
     /// The positions of the nodes on the volume of the node at `at`, including that one.
-    pub fn neighbours(&self, at: usize) -> impl Iterator<Item = usize> + use<> {
+    pub(crate) fn neighbours(&self, at: usize) -> impl Iterator<Item = usize> + use<> {
         let count = self.volumes.len();
         (at % count..self.nodes.len()).step_by(count)
     }
 
     /// The space that the files of a node take.
-    pub fn used_bytes(&self, at: usize) -> u64 {
+    pub(crate) fn used_bytes(&self, at: usize) -> u64 {
         self.nodes[at].disk.files.used_bytes()
     }
 

@@ -9,7 +9,7 @@ const AGE_MAX: Duration = Duration::from_secs(10);
 
 /// The estimate for one group.
 #[derive(Clone, Default)]
-pub struct Latency {
+pub(super) struct Latency {
     /// The average of recent requests that had no timeout.
     average: Duration,
     /// When the latest of them got its reply.
@@ -19,12 +19,12 @@ pub struct Latency {
 }
 
 impl Latency {
-    pub fn expected(&self) -> Duration {
+    pub(super) fn expected(&self) -> Duration {
         self.average.max(self.backoff)
     }
 
     /// Adds a request that had no timeout, and gets its reply now.
-    pub fn add(&mut self, sent: Instant, now: Instant) {
+    pub(super) fn add(&mut self, sent: Instant, now: Instant) {
         let latest = now.saturating_duration_since(sent);
         let is_recent =
             self.measured.replace(now).is_some_and(|measured| sent < measured + AGE_MAX);
@@ -35,7 +35,7 @@ impl Latency {
     /// Notes a reply to a request that was repeated after `timeout`. Its time says nothing about the
     /// network: it includes the timeout if a datagram was lost. But without longer timeouts, no request
     /// to a distant node would ever be measured.
-    pub fn back_off(&mut self, timeout: Duration) {
+    pub(super) fn back_off(&mut self, timeout: Duration) {
         self.backoff = self.backoff.max(timeout * 2 / 3);
     }
 }

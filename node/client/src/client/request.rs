@@ -188,22 +188,22 @@ impl Request<'_> {
 
 impl Kind {
     /// Whether the leader of a group replies to the request, and not a node that the request names.
-    pub fn has_leader(self) -> bool {
+    pub(super) fn has_leader(self) -> bool {
         !matches!(self, Kind::Status | Kind::Members | Kind::HandOver(_) | Kind::Timer)
     }
 
     /// Whether the request needs a session.
-    pub fn is_command(self) -> bool {
+    pub(super) fn is_command(self) -> bool {
         matches!(self, Kind::Put | Kind::Cas | Kind::Delete | Kind::Operation)
     }
 
     /// Whether a redirect is the result of the request, and not a reason to send it again.
-    pub fn is_route(self) -> bool {
+    pub(super) fn is_route(self) -> bool {
         matches!(self, Kind::Route | Kind::HandOver(_))
     }
 
     /// Returns the body to send. `is_query`: whether a command is replaced by a query for the leader.
-    pub fn body(self, bytes: &[u8], is_query: bool) -> RequestBody<'_> {
+    pub(super) fn body(self, bytes: &[u8], is_query: bool) -> RequestBody<'_> {
         match self {
             _ if is_query && self.is_command() => {
                 // Commands of level 2 are for the only group, so any key will do.
@@ -234,7 +234,7 @@ impl Kind {
     /// the network could contradict that: it would have to run, and then thousands of other
     /// sessions would have to evict this one, all within this attempt.
     /// `is_group`: whether the group exists and is not the one that the request was sent to.
-    pub fn interpret(
+    pub(super) fn interpret(
         self,
         response: Response,
         is_first: bool,

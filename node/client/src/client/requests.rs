@@ -130,7 +130,7 @@ struct Group {
 }
 
 impl Requests {
-    pub fn new(cluster: &Cluster, client: u64, timeout: Duration, now: Instant) -> Requests {
+    pub(super) fn new(cluster: &Cluster, client: u64, timeout: Duration, now: Instant) -> Requests {
         let table = Table::new(cluster);
         let joined = || cluster.joined.iter().map(|node| node.id);
         let group = |group| Group {
@@ -174,22 +174,22 @@ impl Requests {
         }
     }
 
-    pub fn table(&self) -> &Table {
+    pub(super) fn table(&self) -> &Table {
         &self.table
     }
 
     /// Returns the earliest time at which [`Requests::check_time`] has something to do.
-    pub fn next_check(&self) -> Instant {
+    pub(super) fn next_check(&self) -> Instant {
         self.next_check
     }
 
     /// Removes and returns the oldest completion.
-    pub fn completion(&mut self) -> Option<Completion> {
+    pub(super) fn completion(&mut self) -> Option<Completion> {
         self.completions.pop_front()
     }
 
     /// Adds a request.
-    pub fn submit(&mut self, tag: u64, request: Request<'_>, now: Instant) {
+    pub(super) fn submit(&mut self, tag: u64, request: Request<'_>, now: Instant) {
         self.spare.clear();
         let kind = match request.encode(self.client, &self.limits, &mut self.spare) {
             Ok(kind) => kind,
@@ -212,7 +212,7 @@ impl Requests {
     }
 
     /// Adds a request for one node.
-    pub fn submit_to(&mut self, tag: u64, node: NodeId, query: Query, now: Instant) {
+    pub(super) fn submit_to(&mut self, tag: u64, node: NodeId, query: Query, now: Instant) {
         let place = self.place(tag, query.kind, GroupId(0), now);
         (self.pending[place].bytes, self.pending[place].deadline) = (query.bytes, query.deadline);
         self.search(place, [node].into(), node, Duration::ZERO, now);
@@ -220,12 +220,12 @@ impl Requests {
 
     /// Forgets the sessions that the store does not have. A command that is sent in such a session and
     /// repeated would end as indeterminate.
-    pub fn retain_sessions(&mut self, is_open: impl Fn(SessionId) -> bool) {
+    pub(super) fn retain_sessions(&mut self, is_open: impl Fn(SessionId) -> bool) {
         self.groups.iter_mut().for_each(|group| group.sessions.retain(&is_open));
     }
 
     /// Adds a request of level 2. `encode` appends it to a buffer; a command without its session.
-    pub fn submit_encoded(
+    pub(super) fn submit_encoded(
         &mut self,
         tag: u64,
         kind: Kind,
@@ -241,12 +241,12 @@ impl Requests {
     }
 
     /// Returns the number of requests that are due.
-    pub fn unsent(&self) -> usize {
+    pub(super) fn unsent(&self) -> usize {
         self.to_send.len()
     }
 
     /// Sends, receives, and checks the timeouts.
-    pub fn exchange(&mut self, link: &mut impl Transport) {
+    pub(super) fn exchange(&mut self, link: &mut impl Transport) {
         self.send(link);
         link.flush();
         let now = link.now();
@@ -258,7 +258,7 @@ impl Requests {
     }
 
     /// Handles an event from a node.
-    pub fn handle_event(&mut self, from: NodeId, event: Event, now: Instant) {
+    pub(super) fn handle_event(&mut self, from: NodeId, event: Event, now: Instant) {
         let response = match event {
             Event::Challenge => return self.send_again(from),
             Event::Listed => return self.add_nodes(&[from]),
@@ -332,7 +332,7 @@ impl Requests {
     }
 
     /// Lets all requests try these nodes, too.
-    pub fn add_nodes(&mut self, nodes: &[NodeId]) {
+    pub(super) fn add_nodes(&mut self, nodes: &[NodeId]) {
         for Group { members, .. } in &mut self.groups {
             *members = extended(members, members.len(), nodes.iter().copied());
         }
@@ -365,7 +365,7 @@ impl Requests {
 
     /// Retries requests whose timeout has passed at the next node, and gives up those past their
     /// deadline.
-    pub fn check_time(&mut self, now: Instant) {
+    pub(super) fn check_time(&mut self, now: Instant) {
         if now < self.next_check {
             return;
         }
@@ -416,7 +416,7 @@ impl Requests {
     }
 
     /// Gives up all requests for the same reason.
-    pub fn fail(&mut self, why: Cause, now: Instant) {
+    pub(super) fn fail(&mut self, why: Cause, now: Instant) {
         for place in 0..self.pending.len() {
             if self.pending[place].number != 0 {
                 self.give_up(place, why, now);

@@ -21,7 +21,7 @@ const HOPS_MAX: u32 = 3;
 
 /// The search for a node that replies.
 #[derive(Clone)]
-pub struct Search {
+pub(super) struct Search {
     /// The nodes that may lead; at least one.
     nodes: Arc<[NodeId]>,
     target: NodeId,
@@ -72,7 +72,7 @@ enum Awaited {
 
 /// The next step after a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Step {
+pub(super) enum Step {
     /// The response is final.
     Done,
     /// Send the request to the new `target`.
@@ -83,7 +83,7 @@ pub enum Step {
 
 impl Search {
     /// Starts a search at the node `first`. `latency`: the average time of recent requests.
-    pub fn new(
+    pub(super) fn new(
         nodes: Arc<[NodeId]>,
         first: NodeId,
         latency: Duration,
@@ -116,56 +116,56 @@ impl Search {
     }
 
     /// Returns all nodes that may be tried.
-    pub fn nodes(&self) -> &Arc<[NodeId]> {
+    pub(super) fn nodes(&self) -> &Arc<[NodeId]> {
         &self.nodes
     }
 
     /// Adds nodes that may lead. Those that are new are tried next: they have replaced older ones.
-    pub fn add(&mut self, nodes: impl Iterator<Item = NodeId>) {
+    pub(super) fn add(&mut self, nodes: impl Iterator<Item = NodeId>) {
         let at = self.nodes.iter().position(|node| *node == self.origin);
         self.nodes = extended(&self.nodes, at.map_or(0, |at| at + 1), nodes);
     }
 
     /// Returns the node to send the request to.
-    pub fn target(&self) -> NodeId {
+    pub(super) fn target(&self) -> NodeId {
         self.target
     }
 
     /// Whether the target probably does not lead. The target would discard a large request.
-    pub fn is_guess(&self) -> bool {
+    pub(super) fn is_guess(&self) -> bool {
         self.is_guess
     }
 
     /// Whether a node has failed to reply in time, and has not replied since.
-    pub fn has_timed_out(&self) -> bool {
+    pub(super) fn has_timed_out(&self) -> bool {
         self.unresponsive.is_some()
     }
 
     /// Returns the first timeout that has passed without a reply, if any has.
-    pub fn first_timeout(&self) -> Option<Duration> {
+    pub(super) fn first_timeout(&self) -> Option<Duration> {
         self.first_timeout
     }
 
     /// Returns when to call [`Search::time_out`]; never later than the deadline.
-    pub fn until(&self) -> Instant {
+    pub(super) fn until(&self) -> Instant {
         self.until
     }
 
     /// Waits for the target for another timeout, or for `least`, because the request has not been with it for
     /// long. Half of the remaining time is left for other nodes.
-    pub fn postpone(&mut self, least: Duration, now: Instant) {
+    pub(super) fn postpone(&mut self, least: Duration, now: Instant) {
         let half = self.deadline.saturating_duration_since(now) / 2;
         self.until = (now + self.wait.max(least.min(half))).min(self.deadline);
     }
 
     /// Notes that a node runs, so the next redirect to it is followed at once.
-    pub fn note_alive(&mut self, node: NodeId) {
+    pub(super) fn note_alive(&mut self, node: NodeId) {
         self.unresponsive.take_if(|(unresponsive, _)| *unresponsive == node);
     }
 
     /// Notes that a node has sent a new token. If that took longer than the longest timeout, the timeout grows further.
     /// Otherwise each token would arrive after the search has gone on, and be outdated when it returns.
-    pub fn note_challenge(&mut self, node: NodeId) {
+    pub(super) fn note_challenge(&mut self, node: NodeId) {
         let is_late = node != self.target && self.unresponsive.is_some();
         if is_late && (WAIT_MAX..DISTANT_WAIT_MAX).contains(&self.wait) {
             self.wait = (self.wait * 2).min(DISTANT_WAIT_MAX);
@@ -174,7 +174,7 @@ impl Search {
     }
 
     /// Waits for a whole timeout for a node that has just acted as the leader.
-    pub fn continue_at(&mut self, leader: NodeId, now: Instant) {
+    pub(super) fn continue_at(&mut self, leader: NodeId, now: Instant) {
         self.note_alive(leader);
         self.is_guess = false;
         self.origin = leader;
@@ -183,24 +183,24 @@ impl Search {
     }
 
     /// Notes that the timeouts so far were too short, and not caused by a loss.
-    pub fn forget_timeouts(&mut self) {
+    pub(super) fn forget_timeouts(&mut self) {
         self.first_timeout = None;
     }
 
     /// Replaces the target `from`, which has not got the request yet, with the leader that it has named.
-    pub fn retarget(&mut self, from: NodeId, leader: NodeId) {
+    pub(super) fn retarget(&mut self, from: NodeId, leader: NodeId) {
         if self.target == from && !self.is_guess && self.nodes.contains(&leader) {
             self.target = leader;
         }
     }
 
     /// Whether the search waits for a reply of its target, and not for the end of a pause.
-    pub fn awaits_reply(&self) -> bool {
+    pub(super) fn awaits_reply(&self) -> bool {
         self.awaited != Awaited::Pause
     }
 
     /// Selects the next node, after the time of `until` has passed.
-    pub fn time_out(&mut self, now: Instant) {
+    pub(super) fn time_out(&mut self, now: Instant) {
         if self.awaited == Awaited::Reply {
             self.first_timeout.get_or_insert(self.wait);
             self.unresponsive = Some((self.target, now));
@@ -219,7 +219,7 @@ impl Search {
     }
 
     /// Handles a response. Redirects and refusals end the wait only if they come from the current target.
-    pub fn handle(
+    pub(super) fn handle(
         &mut self,
         from: NodeId,
         body: &ResponseBody,

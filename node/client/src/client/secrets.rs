@@ -34,14 +34,14 @@ pub(super) struct Secrets {
 
 impl Secrets {
     /// `cluster`: the tag of the cluster.
-    pub fn new(secret: Option<&Secret>, cluster: u64, now: Instant) -> Secrets {
+    pub(super) fn new(secret: Option<&Secret>, cluster: u64, now: Instant) -> Secrets {
         let keyring = Keyring::new(secret.map(|secret| &secret.bytes()[..]), cluster, CLIENT);
         Secrets { keyring, latest: secret.cloned(), read: now, overlap_ends: None }
     }
 
     /// Reads the file again if that is due.
     /// `is_refused`: whether a node has just refused a secret.
-    pub fn refresh(&mut self, is_refused: bool, now: Instant) -> Refreshed {
+    pub(super) fn refresh(&mut self, is_refused: bool, now: Instant) -> Refreshed {
         let pause = if is_refused { TRIAL } else { PAUSE };
         let Some(latest) = self.latest.as_mut().filter(|_| now >= self.read + pause) else {
             return Refreshed::No;

@@ -8,7 +8,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(400);
 /// An average of recent requests. It ignores those that met a single pause, such as an election or a hiccup of the
 /// disks: the requests that have waited behind them will be fast.
 #[derive(Clone, Default)]
-pub struct ServiceTime {
+pub(super) struct ServiceTime {
     average: Duration,
     replied: Option<Instant>,
     /// The end and the length of the latest pause.
@@ -17,12 +17,12 @@ pub struct ServiceTime {
 
 impl ServiceTime {
     /// Zero before the first reply.
-    pub fn expected(&self) -> Duration {
+    pub(super) fn expected(&self) -> Duration {
         self.average
     }
 
     /// Adds a request that gets its reply now.
-    pub fn add(&mut self, sent: Instant, now: Instant) {
+    pub(super) fn add(&mut self, sent: Instant, now: Instant) {
         let silence = now - self.replied.replace(now).map_or(sent, |replied| replied.max(sent));
         if silence > PAUSE_MIN.max(2 * self.average) {
             // Pauses that follow each other are how this cluster works.

@@ -47,22 +47,22 @@ struct Session {
 
 impl Sessions {
     /// Starts without a session. `window`: the number of results that the store remembers for each.
-    pub fn new(window: u64) -> Sessions {
+    pub(super) fn new(window: u64) -> Sessions {
         Sessions { open: Vec::new(), window: window.min(WINDOW) }
     }
 
     /// Returns the number of open sessions.
-    pub fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.open.len()
     }
 
     /// Adds a session.
-    pub fn opened(&mut self, id: SessionId) {
+    pub(super) fn opened(&mut self, id: SessionId) {
         self.open.push(Session { id, next: 1, base: 1, in_flight: 0 });
     }
 
     /// Reserves a number for one command, in a session that has room. None if no session has.
-    pub fn take(&mut self) -> Option<Ticket> {
+    pub(super) fn take(&mut self) -> Option<Ticket> {
         let session =
             self.open.iter_mut().find(|session| session.next - session.base < self.window)?;
         let number = session.next;
@@ -72,7 +72,7 @@ impl Sessions {
     }
 
     /// Marks a command as done, whatever its outcome.
-    pub fn done(&mut self, Ticket { session, number, .. }: Ticket) {
+    pub(super) fn done(&mut self, Ticket { session, number, .. }: Ticket) {
         let Some(session) = self.open.iter_mut().find(|open| open.id == session) else { return };
         session.in_flight &= !(1 << (number - session.base));
         if session.in_flight == 0 {
@@ -85,12 +85,12 @@ impl Sessions {
     }
 
     /// Removes a session that the store has evicted.
-    pub fn evicted(&mut self, id: SessionId) {
+    pub(super) fn evicted(&mut self, id: SessionId) {
         self.retain(|open| open != id);
     }
 
     /// Removes the sessions that the store does not have.
-    pub fn retain(&mut self, is_open: impl Fn(SessionId) -> bool) {
+    pub(super) fn retain(&mut self, is_open: impl Fn(SessionId) -> bool) {
         self.open.retain(|session| is_open(session.id));
     }
 }

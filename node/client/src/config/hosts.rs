@@ -34,7 +34,7 @@ pub enum Host {
 }
 
 /// The addresses in a cluster file.
-pub type Hosts = BTreeMap<NodeId, Host>;
+pub(crate) type Hosts = BTreeMap<NodeId, Host>;
 
 impl Host {
     /// Parses an address, or returns what to write instead.

@@ -31,7 +31,7 @@ pub(super) struct Nonces(Option<u128>);
 
 impl Series {
     /// Returns the series of the packet with this boot and number.
-    pub fn of(boot: u64, number: u64) -> Series {
+    pub(super) fn of(boot: u64, number: u64) -> Series {
         Series { boot, index: number >> SERIES_BITS }
     }
 }
@@ -39,13 +39,13 @@ impl Series {
 impl Nonces {
     /// Starts a sequence. It must not be kept for packets that are written later: a copy of this process
     /// would use the same nonces for other contents.
-    pub fn new() -> Nonces {
+    pub(super) fn new() -> Nonces {
         Nonces(None)
     }
 
     /// Returns a constant sequence, for a cluster without a secret. Everybody knows its keys, so a repeated nonce reveals
     /// nothing, and a simulated cluster needs no random numbers.
-    pub fn without_secret() -> Nonces {
+    pub(crate) fn without_secret() -> Nonces {
         Nonces(Some(0))
     }
 
@@ -64,7 +64,7 @@ impl Nonces {
 
 impl Cipher {
     /// Derives the cipher of `series` from the key of its direction.
-    pub fn new(direction: &Key, series: Series) -> Cipher {
+    pub(super) fn new(direction: &Key, series: Series) -> Cipher {
         let mut hash = blake3::Hasher::new_keyed(direction);
         hash.update(CONTEXT).update(&series.boot.to_le_bytes()).update(&series.index.to_le_bytes());
         let key = UnboundKey::new(&AES_256_GCM, hash.finalize().as_bytes());
@@ -72,7 +72,7 @@ impl Cipher {
     }
 
     /// Encrypts the frames of a packet, and fills in its nonce and its tag.
-    pub fn seal(&self, packet: &mut [u8], nonces: &mut Nonces) {
+    pub(super) fn seal(&self, packet: &mut [u8], nonces: &mut Nonces) {
         let (header, rest) = packet.split_at_mut(HEADER_BYTES);
         let (frames, tag) =
             rest.split_last_chunk_mut::<TAG_BYTES>().expect("there is space for a tag");
@@ -85,7 +85,7 @@ impl Cipher {
 
     /// Replaces `frames` with those of a packet. `rest`: the bytes after its header. Returns false unless
     /// the packet is authentic.
-    pub fn open(&self, header: &[u8], rest: &[u8], frames: &mut Vec<u8>) -> bool {
+    pub(super) fn open(&self, header: &[u8], rest: &[u8], frames: &mut Vec<u8>) -> bool {
         let nonce = *header.last_chunk().expect("a header ends with its nonce");
         frames.clear();
         frames.extend_from_slice(rest);

@@ -7,45 +7,45 @@ use crate::protocol::{GroupId, Malformed};
 
 /// The kinds of frames; see the table in [`wire`](super).
 pub(super) mod kind {
-    pub const PREPARE: u8 = 1;
-    pub const PROMISE: u8 = 2;
-    pub const HELLO: u8 = 3;
-    pub const NACK: u8 = 4;
-    pub const ACCEPT_SYNC: u8 = 5;
-    pub const ACCEPT: u8 = 6;
-    pub const ACCEPTED: u8 = 7;
-    pub const DECIDE: u8 = 8;
-    pub const PULL: u8 = 9;
-    pub const PULLED: u8 = 10;
-    pub const SNAPSHOT_PULL: u8 = 11;
-    pub const SNAPSHOT_PIECE: u8 = 12;
-    pub const CONFIRM: u8 = 13;
-    pub const CONFIRMED: u8 = 14;
-    pub const HEARTBEAT: u8 = 15;
-    pub const HEARTBEAT_REPLY: u8 = 16;
-    pub const INTRODUCTION: u8 = 17;
-    pub const LEAD: u8 = 19;
-    pub const PROBE: u8 = 20;
-    pub const ECHO: u8 = 21;
-    pub const SEGMENT: u8 = 22;
-    pub const ACK: u8 = 23;
+    pub(crate) const PREPARE: u8 = 1;
+    pub(crate) const PROMISE: u8 = 2;
+    pub(crate) const HELLO: u8 = 3;
+    pub(crate) const NACK: u8 = 4;
+    pub(crate) const ACCEPT_SYNC: u8 = 5;
+    pub(crate) const ACCEPT: u8 = 6;
+    pub(crate) const ACCEPTED: u8 = 7;
+    pub(crate) const DECIDE: u8 = 8;
+    pub(crate) const PULL: u8 = 9;
+    pub(crate) const PULLED: u8 = 10;
+    pub(crate) const SNAPSHOT_PULL: u8 = 11;
+    pub(crate) const SNAPSHOT_PIECE: u8 = 12;
+    pub(crate) const CONFIRM: u8 = 13;
+    pub(crate) const CONFIRMED: u8 = 14;
+    pub(crate) const HEARTBEAT: u8 = 15;
+    pub(crate) const HEARTBEAT_REPLY: u8 = 16;
+    pub(crate) const INTRODUCTION: u8 = 17;
+    pub(crate) const LEAD: u8 = 19;
+    pub(crate) const PROBE: u8 = 20;
+    pub(crate) const ECHO: u8 = 21;
+    pub(crate) const SEGMENT: u8 = 22;
+    pub(crate) const ACK: u8 = 23;
 
-    pub const TOKEN: u8 = 32;
-    pub const WRITE: u8 = 33;
-    pub const READ: u8 = 34;
-    pub const STATUS: u8 = 35;
-    pub const ROUTE: u8 = 36;
-    pub const MEMBERS: u8 = 37;
-    pub const HAND_OVER: u8 = 38;
-    pub const PAGE: u8 = 39;
+    pub(crate) const TOKEN: u8 = 32;
+    pub(crate) const WRITE: u8 = 33;
+    pub(crate) const READ: u8 = 34;
+    pub(crate) const STATUS: u8 = 35;
+    pub(crate) const ROUTE: u8 = 36;
+    pub(crate) const MEMBERS: u8 = 37;
+    pub(crate) const HAND_OVER: u8 = 38;
+    pub(crate) const PAGE: u8 = 39;
 
-    pub const REPLY: u8 = 64;
-    pub const REDIRECT: u8 = 65;
-    pub const WRONG_GROUP: u8 = 66;
-    pub const BUSY: u8 = 67;
-    pub const TOO_LARGE: u8 = 68;
-    pub const STATUS_REPORT: u8 = 69;
-    pub const JOINED: u8 = 70;
+    pub(crate) const REPLY: u8 = 64;
+    pub(crate) const REDIRECT: u8 = 65;
+    pub(crate) const WRONG_GROUP: u8 = 66;
+    pub(crate) const BUSY: u8 = 67;
+    pub(crate) const TOO_LARGE: u8 = 68;
+    pub(crate) const STATUS_REPORT: u8 = 69;
+    pub(crate) const JOINED: u8 = 70;
 }
 
 /// The header of a frame, without the length.
@@ -142,14 +142,14 @@ impl OwnedFrames {
 impl Head {
     /// Encodes the header of a frame with a content of `size_bytes`. Panics if that is 64 KiB or
     /// more.
-    pub fn encode(self, size_bytes: usize) -> [u8; FRAME_HEADER_BYTES] {
+    pub(super) fn encode(self, size_bytes: usize) -> [u8; FRAME_HEADER_BYTES] {
         let size_bytes = u16::try_from(size_bytes).expect("a frame is smaller than a datagram");
         let ([a, b], [c, d, e, f]) = (size_bytes.to_le_bytes(), self.group.0.to_le_bytes());
         [a, b, self.kind, self.flags, c, d, e, f]
     }
 
     /// Appends a frame with this header and `content` to `bytes`.
-    pub fn put(self, content: &[u8], bytes: &mut Vec<u8>) {
+    pub(super) fn put(self, content: &[u8], bytes: &mut Vec<u8>) {
         Writer(bytes).bytes(&self.encode(content.len())).bytes(content);
     }
 }

@@ -69,13 +69,13 @@ pub fn format_of(datagram: &[u8]) -> Option<u8> {
 
 impl Header {
     /// Returns the header of packets from the owner of `keys`, who knows neither its cluster nor the members.
-    pub fn new(kind: PacketKind, keys: &Keys, destination: NodeId, boot: u64) -> Header {
+    pub(super) fn new(kind: PacketKind, keys: &Keys, destination: NodeId, boot: u64) -> Header {
         let (source, cluster) = (keys.node, keys.cluster);
         Header { kind, source, destination, cluster, boot, cluster_id: None, members_digest: 0 }
     }
 
     /// Appends a header. The sealer fills in the packet number and the nonce.
-    pub fn put(&self, bytes: &mut Vec<u8>) {
+    pub(super) fn put(&self, bytes: &mut Vec<u8>) {
         let digest_or_source = match self.kind {
             PacketKind::Node => self.source.0.into(),
             _ => self.members_digest,
@@ -89,7 +89,7 @@ impl Header {
 
 impl Claims {
     /// Reads the start of a datagram. Also returns the rest.
-    pub fn read(datagram: &[u8]) -> Result<(Claims, Reader<'_>), Dropped> {
+    pub(super) fn read(datagram: &[u8]) -> Result<(Claims, Reader<'_>), Dropped> {
         let mut from = Reader(datagram);
         let [magic @ .., format] = from.u32()?.to_le_bytes();
         if magic != MAGIC {
@@ -109,12 +109,12 @@ impl Claims {
     }
 
     /// Whether the packet has our format. A later release may protect its packets in another way.
-    pub fn is_readable(&self) -> bool {
+    pub(super) fn is_readable(&self) -> bool {
         (self.format, self.protection) == (FORMAT, PROTECTION)
     }
 
     /// Fails unless the packet is for the owner of `keys`, from a known source.
-    pub fn check_ends(&self, keys: &Keys) -> Result<(), Dropped> {
+    pub(crate) fn check_ends(&self, keys: &Keys) -> Result<(), Dropped> {
         if self.cluster != keys.cluster {
             return Err(Dropped::Cluster);
         }
@@ -125,7 +125,7 @@ impl Claims {
     }
 
     /// Returns the kind of the packet. Fails if it does not fit the source and the destination.
-    pub fn packet_kind(&self) -> Result<PacketKind, Malformed> {
+    pub(crate) fn packet_kind(&self) -> Result<PacketKind, Malformed> {
         let ordinary = PacketKind::between(self.source, self.destination);
         let other = match ordinary {
             PacketKind::Node => PacketKind::Introduction,

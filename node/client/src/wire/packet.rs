@@ -65,7 +65,7 @@ pub(super) struct Unopened<'a> {
 }
 
 impl<'a> Unopened<'a> {
-    pub fn read(datagram: &'a [u8]) -> Result<Unopened<'a>, Dropped> {
+    pub(super) fn read(datagram: &'a [u8]) -> Result<Unopened<'a>, Dropped> {
         let (claims, mut from) = Claims::read(datagram)?;
         if !claims.is_readable() {
             return Err(Dropped::Version);
@@ -84,7 +84,7 @@ impl<'a> Unopened<'a> {
     }
 
     /// Decodes the packet, whose tag is verified. Refuses a sender that lacks the marks of its release.
-    pub fn with_frames(self, frames: &'a [u8]) -> Result<Packet<'a>, Dropped> {
+    pub(crate) fn with_frames(self, frames: &'a [u8]) -> Result<Packet<'a>, Dropped> {
         let Claims { source, destination, boot, number, .. } = self.claims;
         let kind = self.claims.packet_kind()?;
         if kind == PacketKind::Node && self.digest_or_source != u32::from(source.0) {
@@ -135,14 +135,14 @@ pub(super) struct Sealer {
 
 impl Sealer {
     /// Creates a sealer for packets to `to`. Panics if `keys` has no key for it.
-    pub fn new(keys: &Keys, to: NodeId, boot: u64) -> Sealer {
+    pub(super) fn new(keys: &Keys, to: NodeId, boot: u64) -> Sealer {
         let key = keys.link(to).expect("there is a key for every peer").outbound;
         Sealer { key, is_key_public: keys.are_public(), boot, cipher: None }
     }
 
     /// Fills in the number and the tag of a packet, which must have a header and space for the tag. Encrypts
     /// its frames.
-    pub fn seal(&mut self, packet: &mut [u8], number: u64, nonces: &mut Nonces) {
+    pub(super) fn seal(&mut self, packet: &mut [u8], number: u64, nonces: &mut Nonces) {
         packet[NUMBER].copy_from_slice(&number.to_le_bytes());
         let series = Series::of(self.boot, number);
         self.cipher.take_if(|cipher| cipher.series != series);

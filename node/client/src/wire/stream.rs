@@ -250,7 +250,7 @@ impl<Label> Stream<Label> {
     }
 
     /// Whether the peer has acknowledged anything, and is not stalled since.
-    pub fn is_acknowledged(&self) -> bool {
+    pub(crate) fn is_acknowledged(&self) -> bool {
         self.sender.is_acknowledged()
     }
 
@@ -267,11 +267,6 @@ impl<Label> Stream<Label> {
     /// Returns for how long the peer has acknowledged no new bytes; none if none wait for that.
     pub fn pause(&self, now: Instant) -> Option<Duration> {
         self.sender.progressed().map(|progressed| now - progressed)
-    }
-
-    /// Drops the queue. The peer drops what it has of these messages when the next one arrives.
-    pub fn drop_queue(&mut self) {
-        self.sender.reset();
     }
 
     /// Drops both directions, and what is known of the peer and the path.
@@ -296,7 +291,7 @@ impl<Label> Stream<Label> {
     }
 
     /// Whether a message is incomplete, and a part of it has arrived within `pause_max`.
-    pub fn is_arriving(&self, pause_max: Duration, now: Instant) -> bool {
+    pub(crate) fn is_arriving(&self, pause_max: Duration, now: Instant) -> bool {
         self.receiver.progressed().is_some_and(|progressed| now < progressed + pause_max)
     }
 

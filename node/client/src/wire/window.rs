@@ -54,7 +54,7 @@ impl Window {
     }
 
     /// As [`Window::admit`], for a packet of a node.
-    pub fn admit_of_node(&mut self, boot: u64, number: u64) -> bool {
+    pub(crate) fn admit_of_node(&mut self, boot: u64, number: u64) -> bool {
         // Boots of different disks have no order. The node may have been replaced.
         if DiskId::of_boot(boot) != DiskId::of_boot(self.boot) {
             *self = Window::default();

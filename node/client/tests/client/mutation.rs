@@ -7,7 +7,7 @@ use fastrand::Rng;
 const EXTREMES: [u64; 7] = [0, 1, 0x7f, 0x80, 0xffff, 0x7fff_ffff, u64::MAX];
 
 /// Calls `check` with `count` damaged copies of each valid input.
-pub fn check_damaged(valid: &[&[u8]], count: usize, mut check: impl FnMut(&[u8])) {
+pub(crate) fn check_damaged(valid: &[&[u8]], count: usize, mut check: impl FnMut(&[u8])) {
     #[cfg(fuzzing)]
     libfuzzer::run(valid, &mut check);
     for input in valid {

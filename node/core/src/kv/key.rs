@@ -29,7 +29,7 @@ impl From<&[u8]> for Key {
 }
 
 impl Key {
-    pub fn is_short(&self) -> bool {
+    pub(super) fn is_short(&self) -> bool {
         matches!(self, Key::Short { .. })
     }
 }
@@ -79,7 +79,7 @@ pub(super) struct Probe<'a> {
 }
 
 impl<'a> Probe<'a> {
-    pub fn new(key: &'a [u8]) -> Probe<'a> {
+    pub(super) fn new(key: &'a [u8]) -> Probe<'a> {
         let (mut bytes, size_bytes) = ([0; SHORT_BYTES_MAX], key.len().min(SHORT_BYTES_MAX));
         bytes[..size_bytes].copy_from_slice(&key[..size_bytes]);
         Probe { key, rank: rank(&bytes, size_bytes as u8) }
@@ -87,7 +87,7 @@ impl<'a> Probe<'a> {
 
     /// Whether this key is `other`, or follows it.
     #[inline]
-    pub fn is_from(&self, other: &Key) -> bool {
+    pub(crate) fn is_from(&self, other: &Key) -> bool {
         match other {
             // If a long key starts with a short one, their ranks may be equal.
             Key::Short { size_bytes, bytes } => {

@@ -17,7 +17,7 @@ pub(super) struct Keys<'a> {
 }
 
 impl Keys<'_> {
-    pub fn put(&mut self, key: &[u8], value: impl NewValue) -> Reply {
+    pub(super) fn put(&mut self, key: &[u8], value: impl NewValue) -> Reply {
         match &mut self.mvcc {
             Some(state) => state.put(self.map, key, value.as_bytes()),
             None => self.map.set(key, value),
@@ -25,7 +25,7 @@ impl Keys<'_> {
         Reply::Put
     }
 
-    pub fn cas(&mut self, key: &[u8], old: Option<&[u8]>, new: &[u8]) -> Reply {
+    pub(super) fn cas(&mut self, key: &[u8], old: Option<&[u8]>, new: &[u8]) -> Reply {
         self.difference(key, old).unwrap_or_else(|| {
             let new: Arc<[u8]> = new.into();
             self.put(key, new.clone());
@@ -36,7 +36,11 @@ impl Keys<'_> {
     /// The reply to a repeated swap. `first`: the result that the session remembers, without its
     /// value. A failed swap is compared again, so the client gets the current value. This is
     /// correct, because the client is still waiting for the reply.
-    pub fn cas_again(&self, first: Reply, (key, old, new): (&[u8], Option<&[u8]>, &[u8])) -> Reply {
+    pub(crate) fn cas_again(
+        &self,
+        first: Reply,
+        (key, old, new): (&[u8], Option<&[u8]>, &[u8]),
+    ) -> Reply {
         match first {
             Reply::Swapped(_) => Reply::Swapped(new.into()),
             Reply::NotFound | Reply::Mismatch(_) => {
@@ -46,7 +50,7 @@ impl Keys<'_> {
         }
     }
 
-    pub fn delete(&mut self, key: &[u8]) -> Reply {
+    pub(super) fn delete(&mut self, key: &[u8]) -> Reply {
         match &mut self.mvcc {
             Some(state) => state.delete(self.map, key),
             None => self.map.remove(key),

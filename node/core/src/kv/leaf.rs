@@ -114,7 +114,7 @@ impl<V: NewValue> NewValue for (V, Fingerprint) {
 }
 
 impl<'a> Value<'a> {
-    pub fn bytes(self) -> &'a [u8] {
+    pub(super) fn bytes(self) -> &'a [u8] {
         match self {
             Value::Small(bytes) => bytes,
             Value::Large(large) => &large.bytes,
@@ -122,7 +122,7 @@ impl<'a> Value<'a> {
     }
 
     /// Returns the value for a reply. Copies it only if it is small.
-    pub fn shared(self) -> Arc<[u8]> {
+    pub(super) fn shared(self) -> Arc<[u8]> {
         match self {
             Value::Small(bytes) => bytes.into(),
             Value::Large(large) => large.bytes.clone(),
@@ -130,7 +130,7 @@ impl<'a> Value<'a> {
     }
 
     /// Returns `key`, which is that of this value. Copies it only if the pair is small.
-    pub fn shared_key(self, key: &[u8]) -> Key {
+    pub(crate) fn shared_key(self, key: &[u8]) -> Key {
         match self {
             Value::Small(_) => key.into(),
             Value::Large(large) => large.key.clone(),
@@ -138,7 +138,7 @@ impl<'a> Value<'a> {
     }
 
     /// The fingerprint of the pair, if it was stored with the value.
-    pub fn fingerprint(self) -> Option<Fingerprint> {
+    pub(super) fn fingerprint(self) -> Option<Fingerprint> {
         match self {
             Value::Small(_) => None,
             Value::Large(large) => large.fingerprint.map(Fingerprint::unpack),
@@ -154,12 +154,12 @@ impl Default for Leaf {
 }
 
 impl Leaf {
-    pub fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.count
     }
 
     /// Returns the key and the value at a position below the count.
-    pub fn pair(&self, at: usize) -> (&[u8], Value<'_>) {
+    pub(super) fn pair(&self, at: usize) -> (&[u8], Value<'_>) {
         let mut pair = Reader(&self.small[self.range(at)]);
         if pair.0.is_empty() {
             let large = &self.large[self.large_before(at)];
@@ -170,14 +170,14 @@ impl Leaf {
     }
 
     /// Returns the position of `key`, if it is present.
-    pub fn find(&self, key: &[u8]) -> Option<usize> {
+    pub(super) fn find(&self, key: &[u8]) -> Option<usize> {
         let hash = hash(key);
         let mut hashes = self.hashes[..self.count].iter().enumerate();
         hashes.position(|(at, other)| *other == hash && self.pair(at).0 == key)
     }
 
     /// Reads from each cache line of the leaf, without its pairs. The result has no meaning.
-    pub fn touch(&self) -> usize {
+    pub(super) fn touch(&self) -> usize {
         let [first, .., last] = self.starts;
         self.count
             + self.small.len()
@@ -186,14 +186,14 @@ impl Leaf {
     }
 
     /// Returns the encoded small pair that probably has `key`, without reading it.
-    pub fn candidate(&self, key: &[u8]) -> Option<&[u8]> {
+    pub(super) fn candidate(&self, key: &[u8]) -> Option<&[u8]> {
         let hash = hash(key);
         let at = self.hashes[..self.count].iter().position(|other| *other == hash)?;
         Some(&self.small[self.range(at)])
     }
 
     /// Returns the number of keys that are less than `key`.
-    pub fn rank(&self, key: &[u8]) -> usize {
+    pub(super) fn rank(&self, key: &[u8]) -> usize {
         let (mut low, mut high) = (0, self.count);
         while low < high {
             let middle = low.midpoint(high);
@@ -207,7 +207,7 @@ impl Leaf {
     }
 
     /// Adds a pair. `at`: the rank of `key`, which must be absent. Panics if the leaf is full.
-    pub fn insert(&mut self, at: usize, key: &[u8], value: impl NewValue) {
+    pub(super) fn insert(&mut self, at: usize, key: &[u8], value: impl NewValue) {
         let (start, bytes) = (usize::from(self.starts[at]), value.as_bytes());
         let mut size_bytes = 0;
         if key.len() + bytes.len() <= SMALL_BYTES_MAX {
@@ -227,7 +227,7 @@ impl Leaf {
     }
 
     /// Replaces the value of `key`, whose position is `at`.
-    pub fn replace(&mut self, at: usize, key: &[u8], value: impl NewValue) {
+    pub(super) fn replace(&mut self, at: usize, key: &[u8], value: impl NewValue) {
         let (range, bytes) = (self.range(at), value.as_bytes());
         if range.len() == 4 + key.len() + 4 + bytes.len() {
             self.small[range.end - bytes.len()..range.end].copy_from_slice(bytes);
@@ -241,7 +241,7 @@ impl Leaf {
     }
 
     /// Removes the pair at a position below the count.
-    pub fn remove(&mut self, at: usize) {
+    pub(super) fn remove(&mut self, at: usize) {
         let range = self.range(at);
         let size_bytes = range.len() as u16;
         if range.is_empty() {
@@ -258,7 +258,7 @@ impl Leaf {
     }
 
     /// Moves the pairs from position `at` on to a new leaf.
-    pub fn split_off(&mut self, at: usize) -> Leaf {
+    pub(super) fn split_off(&mut self, at: usize) -> Leaf {
         let mut right = Leaf::default();
         right.extend(self, at);
         self.large.truncate(self.large_before(at));
@@ -271,7 +271,7 @@ impl Leaf {
 
     /// Appends the pairs of `other` from position `from` on. Their keys must be greater than those
     /// of this leaf. Panics if they do not fit.
-    pub fn extend(&mut self, other: &Leaf, from: usize) {
+    pub(super) fn extend(&mut self, other: &Leaf, from: usize) {
         for at in from..other.count {
             self.hashes[self.count] = other.hashes[at];
             self.starts[self.count + 1] = self.starts[self.count] + other.range(at).len() as u16;
@@ -284,7 +284,7 @@ impl Leaf {
     }
 
     /// Passes the pairs to `put`, encoded as in an image.
-    pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
+    pub(super) fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         let (mut start, mut head) = (0, Vec::new());
         let places = (0..self.count).map(|at| self.range(at)).filter(Range::is_empty);
         for (Large { key, bytes: value, .. }, place) in self.large.iter().zip(places) {

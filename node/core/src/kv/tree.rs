@@ -47,22 +47,22 @@ struct Child {
 
 impl Tree {
     /// The number of keys.
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.count
     }
 
-    pub fn get(&self, key: &[u8]) -> Option<Value<'_>> {
+    pub(super) fn get(&self, key: &[u8]) -> Option<Value<'_>> {
         self.pair(key).map(|(_, value)| value)
     }
 
     /// As [`Tree::get`], with the key as the tree stores it.
-    pub fn pair(&self, key: &[u8]) -> Option<(&[u8], Value<'_>)> {
+    pub(super) fn pair(&self, key: &[u8]) -> Option<(&[u8], Value<'_>)> {
         let (leaf, _) = self.leaf(key);
         leaf.find(key).map(|at| leaf.pair(at))
     }
 
     /// The number of keys from `from` on, and below `to` if there is one, which must not be less than `from`.
-    pub fn count_between(&self, from: &[u8], to: Option<&[u8]>) -> usize {
+    pub(super) fn count_between(&self, from: &[u8], to: Option<&[u8]>) -> usize {
         let last = to.map(|to| (self.leaf(to).0, to));
         let is_before = |leaf: &&Leaf| last.is_none_or(|(last, _)| !core::ptr::eq(*leaf, last));
         let whole: usize = self.leaves_from(from).take_while(is_before).map(Leaf::count).sum();
@@ -70,7 +70,12 @@ impl Tree {
     }
 
     /// Sets the value of `key`. If it has one, passes that to `replaced` first.
-    pub fn set(&mut self, key: &[u8], value: impl NewValue, replaced: impl FnOnce(Value<'_>)) {
+    pub(super) fn set(
+        &mut self,
+        key: &[u8],
+        value: impl NewValue,
+        replaced: impl FnOnce(Value<'_>),
+    ) {
         self.count += 1;
         let right = Arc::make_mut(&mut self.root).set(Probe::new(key), value, true, |old| {
             self.count -= 1;
@@ -83,7 +88,7 @@ impl Tree {
     }
 
     /// Removes `key`. If it has a value, passes that to `removed` first.
-    pub fn remove(&mut self, key: &[u8], removed: impl FnOnce(Value<'_>)) {
+    pub(super) fn remove(&mut self, key: &[u8], removed: impl FnOnce(Value<'_>)) {
         let Some(value) = self.get(key) else {
             return;
         };
@@ -99,7 +104,7 @@ impl Tree {
 
     /// Loads the pairs of the first keys into the cache of the processor. It searches for them level by
     /// level, so that the processor waits for the memory of all of them at the same time.
-    pub fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+    pub(crate) fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         let mut searches: Vec<_> = keys.map(|key| (Probe::new(key), &*self.root)).collect();
         while let Some((_, Node::Branch(_))) = searches.first() {
             for (probe, node) in &mut searches {
@@ -131,12 +136,12 @@ impl Tree {
     }
 
     /// Returns the pairs from key `from` on, in order.
-    pub fn pairs_from(&self, from: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
+    pub(crate) fn pairs_from(&self, from: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
         self.values_from(from).map(|(key, value)| (key, value.bytes()))
     }
 
     /// As [`Tree::pairs_from`], with values that can be shared.
-    pub fn values_from<'a>(
+    pub(crate) fn values_from<'a>(
         &'a self,
         from: &[u8],
     ) -> impl Iterator<Item = (&'a [u8], Value<'a>)> + use<'a> {
@@ -147,7 +152,7 @@ impl Tree {
     }
 
     /// Passes the pairs to `put`, in order and encoded as in an image.
-    pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
+    pub(super) fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         self.leaves_from(&[]).for_each(|leaf| leaf.encode(put));
     }
 

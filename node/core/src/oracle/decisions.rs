@@ -39,7 +39,7 @@ pub struct Decided<M: EntryText> {
 }
 
 impl<M: EntryText> Decisions<M> {
-    pub fn new(founders: &[Member], initial: M) -> Decisions<M> {
+    pub(super) fn new(founders: &[Member], initial: M) -> Decisions<M> {
         Decisions {
             entries: Vec::new(),
             rosters: vec![founders.to_vec()],

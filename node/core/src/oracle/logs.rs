@@ -42,7 +42,9 @@ fn acceptable<M: EntryText>(voter: &Member, ballot: Ballot, hosts: &[Host<'_, M>
 
 impl<'a> AcceptedLog<'a> {
     /// The logs of all replicas, and of the disks that have another ballot or no replica.
-    pub fn all<M: EntryText>(hosts: &[Host<'a, M>]) -> impl Iterator<Item = AcceptedLog<'a>> {
+    pub(super) fn all<M: EntryText>(
+        hosts: &[Host<'a, M>],
+    ) -> impl Iterator<Item = AcceptedLog<'a>> {
         hosts.iter().flat_map(|host| {
             let in_memory = host.replica.map(AcceptedLog::of);
             let disk = host.durable;

@@ -20,7 +20,7 @@ pub(super) enum Quorum {
 }
 
 impl Quorum {
-    pub fn size(self, voters: usize) -> usize {
+    pub(super) fn size(self, voters: usize) -> usize {
         assert!(
             promise_size(voters) + accept_size(voters) > voters,
             "the two quorums of the oracle must intersect"

@@ -30,11 +30,11 @@ struct Pending {
 }
 
 impl Requests {
-    pub fn is_pending_at(&self, id: NodeId) -> bool {
+    pub(crate) fn is_pending_at(&self, id: NodeId) -> bool {
         self.0.contains_key(&id)
     }
 
-    pub fn has_read_at(&self, id: NodeId) -> bool {
+    pub(crate) fn has_read_at(&self, id: NodeId) -> bool {
         self.0.get(&id).is_some_and(|all| all.iter().any(|pending| !pending.request.is_write))
     }
 

@@ -66,7 +66,7 @@ pub(super) struct Marks {
 
 impl Acceptor {
     /// Starts from durable state.
-    pub fn recover(durable: Durable) -> Acceptor {
+    pub(super) fn recover(durable: Durable) -> Acceptor {
         let marks = Marks {
             promised: durable.promised,
             accepted_ballot: durable.accepted_ballot,
@@ -89,14 +89,14 @@ impl Acceptor {
     }
 
     /// Promises to follow `ballot`. Panics unless it is above every ballot promised before.
-    pub fn promise<M: StateMachine>(&mut self, ballot: Ballot, out: &mut Output<M>) {
+    pub(super) fn promise<M: StateMachine>(&mut self, ballot: Ballot, out: &mut Output<M>) {
         assert!(ballot > self.promised, "promises only increase");
         self.promised = ballot;
         out.record(Record::Promise(ballot));
     }
 
     /// Appends entries under the accepted ballot. Panics unless that is the promised one.
-    pub fn append<M: StateMachine>(&mut self, entries: Entries, out: &mut Output<M>) {
+    pub(super) fn append<M: StateMachine>(&mut self, entries: Entries, out: &mut Output<M>) {
         assert_eq!(self.accepted_ballot, self.promised, "the log must be synchronised");
         let (ballot, index) = (self.accepted_ballot, self.log.accepted());
         out.record(Record::Append { ballot, index, entries: entries.clone() });
@@ -107,7 +107,7 @@ impl Acceptor {
     /// the promised one, or one of a later roster. With the latter, the replica enters that roster: it
     /// promises `ballot`, the whole log is decided, and the accepted ballot is the base ballot of the
     /// roster. `snapshot`: whether a snapshot was installed in place of the log before `from`.
-    pub fn sync<M: StateMachine>(
+    pub(super) fn sync<M: StateMachine>(
         &mut self,
         ballot: Ballot,
         (from, entries): (Index, Entries),
@@ -133,13 +133,18 @@ impl Acceptor {
     }
 
     /// Advances the decided index to `index`, but not beyond the end of the log.
-    pub fn decide(&mut self, index: Index) {
+    pub(super) fn decide(&mut self, index: Index) {
         self.decided = self.decided.max(index.min(self.log.accepted()));
     }
 
     /// Removes the entries before `first`. `snapshot`: the number of entries that a durable
     /// snapshot covers.
-    pub fn trim<M: StateMachine>(&mut self, snapshot: Index, first: Index, out: &mut Output<M>) {
+    pub(super) fn trim<M: StateMachine>(
+        &mut self,
+        snapshot: Index,
+        first: Index,
+        out: &mut Output<M>,
+    ) {
         assert!(first <= snapshot && snapshot <= self.decided, "a snapshot must cover the rest");
         let first = first.max(self.log.first());
         out.record(Record::Trim { snapshot, first });
@@ -149,7 +154,7 @@ impl Acceptor {
     /// Records the decided index if it has changed, which saves work after a restart. With `probe`,
     /// records it even if it has not changed, unless another write is pending: this shows whether
     /// the disk still works.
-    pub fn record_decided<M: StateMachine>(&mut self, probe: bool, out: &mut Output<M>) {
+    pub(crate) fn record_decided<M: StateMachine>(&mut self, probe: bool, out: &mut Output<M>) {
         if self.decided > self.decided_recorded || (probe && self.unsynced.is_empty()) {
             out.record(Record::Decided(self.decided));
             self.decided_recorded = self.decided;
@@ -158,14 +163,14 @@ impl Acceptor {
 
     /// Numbers the write that holds the records of a step, and remembers the state that it makes
     /// durable.
-    pub fn seal_write<M: StateMachine>(&mut self, out: &mut Output<M>) {
+    pub(crate) fn seal_write<M: StateMachine>(&mut self, out: &mut Output<M>) {
         self.writes.0 += 1;
         out.seal_write(self.writes.0);
         self.unsynced.push_back(self.written());
     }
 
     /// Handles the report that a write and all writes before it are durable.
-    pub fn synced(&mut self, synced: Synced) {
+    pub(super) fn synced(&mut self, synced: Synced) {
         while self.oldest_unsynced().is_some_and(|oldest| oldest <= synced.0) {
             self.durable = self.unsynced.pop_front().expect("the loop found an oldest write");
             self.waited = None;
@@ -173,7 +178,7 @@ impl Acceptor {
     }
 
     /// Counts a tick. Returns the number of ticks for which the oldest pending write has waited for the disk.
-    pub fn stalled_ticks(&mut self, awaits_room: bool) -> u32 {
+    pub(crate) fn stalled_ticks(&mut self, awaits_room: bool) -> u32 {
         if self.unsynced.is_empty() || awaits_room {
             self.waited = None;
             return 0;
@@ -184,7 +189,7 @@ impl Acceptor {
     }
 
     /// The number of pending writes.
-    pub fn unsynced_count(&self) -> usize {
+    pub(crate) fn unsynced_count(&self) -> usize {
         self.unsynced.len()
     }
 
@@ -195,17 +200,17 @@ impl Acceptor {
     }
 
     /// Whether the whole log was accepted under the promised ballot.
-    pub fn is_synchronised(&self) -> bool {
+    pub(crate) fn is_synchronised(&self) -> bool {
         self.accepted_ballot == self.promised
     }
 
     /// The number of entries up to which the log is complete, as far as this replica knows.
-    pub fn complete(&self) -> Index {
+    pub(super) fn complete(&self) -> Index {
         if self.is_synchronised() { self.log.accepted() } else { self.decided }
     }
 
     /// Whether the log ends with an undecided stop-sign, after which nothing is appended.
-    pub fn is_sealed(&self) -> bool {
+    pub(crate) fn is_sealed(&self) -> bool {
         let last = self.log.accepted().0.checked_sub(1).map(Index);
         let undecided = last.filter(|last| *last >= self.decided);
         undecided.is_some_and(|last| Roster::is_stop_sign(self.log.get(last)))
@@ -213,7 +218,7 @@ impl Acceptor {
 
     /// Whether the log takes no more entries until a snapshot covers some of them, or there is room for another
     /// reason.
-    pub fn is_full(&self, config: &Config) -> bool {
+    pub(super) fn is_full(&self, config: &Config) -> bool {
         self.log.size_bytes() >= config.log_bytes_max
             || self.has_backlog
             || self.intake != Intake::Open
@@ -221,7 +226,7 @@ impl Acceptor {
 
     /// Size in bytes of the chosen entries from `index` on. `u64::MAX` if a snapshot has replaced
     /// some of them.
-    pub fn decided_since(&self, index: Index) -> u64 {
+    pub(crate) fn decided_since(&self, index: Index) -> u64 {
         match index {
             _ if index >= self.decided => 0,
             _ if index < self.log.first() => u64::MAX,
@@ -231,7 +236,7 @@ impl Acceptor {
 
     /// The durable state. None while a pending write changes one of its ballots: the report would
     /// be out of date as soon as that write is durable.
-    pub fn report(&self) -> Option<Report> {
+    pub(super) fn report(&self) -> Option<Report> {
         let Marks { promised, accepted_ballot, accepted } = self.durable;
         if promised != self.promised || accepted_ballot != self.accepted_ballot {
             return None;

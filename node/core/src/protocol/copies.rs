@@ -119,7 +119,12 @@ impl Copy {
 
 impl Copies {
     /// Records that `peer` has `offset` bytes of the snapshot at `index`, which takes `pulls` pulls.
-    pub fn snapshot_pulled(&mut self, peer: NodeId, (index, offset): (Index, u64), pulls: u64) {
+    pub(crate) fn snapshot_pulled(
+        &mut self,
+        peer: NodeId,
+        (index, offset): (Index, u64),
+        pulls: u64,
+    ) {
         self.offered.remove(&peer);
         let copy = self.pulled.entry(peer).or_default();
         if (copy.from, copy.pulls) != (index, pulls) {
@@ -130,26 +135,26 @@ impl Copies {
 
     /// Records that the first pieces of the snapshot at `index` were sent to `peer`. They may never
     /// arrive, so this is no progress, and the next offer replaces it.
-    pub fn snapshot_offered(&mut self, peer: NodeId, index: Index) {
+    pub(crate) fn snapshot_offered(&mut self, peer: NodeId, index: Index) {
         if self.is_log_long || self.has_lagged_long(peer) {
             self.offered.insert(peer, (index, 0));
         }
     }
 
     /// Records that `peer` pulls the entries from `from` on.
-    pub fn entries_pulled(&mut self, peer: NodeId, from: Index) {
+    pub(crate) fn entries_pulled(&mut self, peer: NodeId, from: Index) {
         let copy = self.pulled.entry(peer).or_insert(Copy { from, ..Copy::default() });
         copy.advance((from, u64::MAX));
     }
 
     /// Records that the source `peer` keeps the entries from `from` on.
-    pub fn relayed(&mut self, peer: NodeId, from: Index) {
+    pub(super) fn relayed(&mut self, peer: NodeId, from: Index) {
         self.relayed.insert(peer, (from, 0));
     }
 
     /// Handles a heartbeat of `peer`, whose log is complete up to `complete`. `lags`: whether it still
     /// lacks much of the log.
-    pub fn heartbeat(&mut self, peer: NodeId, complete: Index, lags: bool) {
+    pub(super) fn heartbeat(&mut self, peer: NodeId, complete: Index, lags: bool) {
         if lags {
             self.lag_ticks.entry(peer).or_default();
         } else {
@@ -167,7 +172,7 @@ impl Copies {
     }
 
     /// Counts a tick: forgets the copies that cannot end any more, and renews the credit.
-    pub fn tick(&mut self, config: &Config, log: &Log) {
+    pub(super) fn tick(&mut self, config: &Config, log: &Log) {
         self.pulled.retain(|_, copy| {
             copy.age_ticks += 1;
             copy.idle_ticks += 1;
@@ -196,7 +201,7 @@ impl Copies {
 
     /// The first entry that the peers should keep for the copies from this replica. After the last copy,
     /// once the end of the log: clients write at full speed again, and would soon fill the peers' logs.
-    pub fn next_request(&mut self, config: &Config, log: &Log) -> Option<Index> {
+    pub(super) fn next_request(&mut self, config: &Config, log: &Log) -> Option<Index> {
         let from =
             self.pulled_starts(config, log).filter(|from| can_keep(config, log, *from)).min();
         let has_requested = core::mem::replace(&mut self.has_requested, from.is_some());
@@ -204,42 +209,42 @@ impl Copies {
     }
 
     /// The first entry that each copy needs, from whichever source.
-    pub fn starts(&self, config: &Config, log: &Log) -> impl Iterator<Item = Index> {
+    pub(super) fn starts(&self, config: &Config, log: &Log) -> impl Iterator<Item = Index> {
         let others = self.relayed.values().chain(self.offered.values()).map(|(from, _)| *from);
         self.pulled_starts(config, log).chain(others).filter(|from| can_keep(config, log, *from))
     }
 
     /// Whether some copy that counts advances or starts, but none needs the snapshot at `index`.
-    pub fn is_overtaken(&self, index: Index) -> bool {
+    pub(super) fn is_overtaken(&self, index: Index) -> bool {
         let offered = self.offered.values().map(|(from, _)| *from);
         let mut needed = self.counted_starts(self.is_log_long).chain(offered).peekable();
         needed.peek().is_some() && needed.all(|from| from != index)
     }
 
     /// Whether a peer may still wait for a snapshot of at most `image_bytes`.
-    pub fn may_defer(&mut self, config: &Config, image_bytes: u64) -> bool {
+    pub(crate) fn may_defer(&mut self, config: &Config, image_bytes: u64) -> bool {
         let fixed_ticks = u64::from(DEFERRED_TIMEOUTS * config.election_ticks);
         *self.deferred_ticks.get_or_insert(0) <= fixed_ticks + image_bytes / PULL_BYTES_MAX as u64
     }
 
     /// The entry that each peer has last pulled.
-    pub fn pulled_entries(&self) -> impl Iterator<Item = Index> {
+    pub(crate) fn pulled_entries(&self) -> impl Iterator<Item = Index> {
         self.pulled.values().map(|copy| copy.reached.0)
     }
 
     /// Whether `peer` pulls from this replica.
-    pub fn is_pulled_by(&self, peer: NodeId) -> bool {
+    pub(crate) fn is_pulled_by(&self, peer: NodeId) -> bool {
         self.pulled.contains_key(&peer)
     }
 
     /// Whether a leader must slow its clients down.
-    pub fn slows_writes(&self, config: &Config, log: &Log) -> bool {
+    pub(super) fn slows_writes(&self, config: &Config, log: &Log) -> bool {
         let kept_bytes = |from| log.position_bytes(log.accepted()) - log.position_bytes(from);
         self.starts(config, log).any(|from| kept_bytes(from) >= config.log_bytes_max / 2)
     }
 
     /// Whether a leader may take a write of this size now. If so, counts it.
-    pub fn admit(&mut self, config: &Config, log: &Log, size_bytes: usize) -> bool {
+    pub(super) fn admit(&mut self, config: &Config, log: &Log, size_bytes: usize) -> bool {
         if !self.slows_writes(config, log) {
             return true;
         }

@@ -68,7 +68,7 @@ pub(super) struct ProgressWatch {
 
 impl ProgressWatch {
     /// Handles a heartbeat of the leader, whose log has `complete` entries. `decided`: the own index after it.
-    pub fn leader_heartbeat(&mut self, leading: Leading, complete: Index, decided: Index) {
+    pub(crate) fn leader_heartbeat(&mut self, leading: Leading, complete: Index, decided: Index) {
         // `leading` ends with the entries that were sent here. If all of those are decided, later ones may be, too.
         let is_withheld = leading.decided == leading.accepted && leading.accepted < complete;
         self.is_behind = decided < leading.decided || is_withheld && decided < complete;

@@ -24,7 +24,7 @@ impl<'a> ImageReader<'a> {
     }
 
     /// Reads the bytes of an image.
-    pub fn of_bytes(image: &'a [u8]) -> ImageReader<'a> {
+    pub(crate) fn of_bytes(image: &'a [u8]) -> ImageReader<'a> {
         ImageReader { source: None, buffer: Cow::Borrowed(image), position: 0 }
     }
 

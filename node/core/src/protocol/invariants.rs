@@ -119,7 +119,7 @@ impl Observed {
 }
 
 /// Predicates that hold between a state and the next, unless the replica crashes in between.
-pub const OF_A_STEP: [Named<(Observed, Observed)>; 6] = [
+pub(crate) const OF_A_STEP: [Named<(Observed, Observed)>; 6] = [
     ("promised never decreases", |(before, after)| before.promised <= after.promised),
     ("accepted ballot never decreases", |(before, after)| {
         before.accepted_ballot <= after.accepted_ballot
@@ -133,7 +133,7 @@ pub const OF_A_STEP: [Named<(Observed, Observed)>; 6] = [
 ];
 
 /// Asserts the invariants of a replica and of the step that it has just taken.
-pub fn assert_step<M: StateMachine>(before: &Observed, replica: &Replica<M>) {
+pub(crate) fn assert_step<M: StateMachine>(before: &Observed, replica: &Replica<M>) {
     assert_all(&of_a_replica(), before, replica);
 }
 
@@ -156,7 +156,7 @@ fn assert_all<M: StateMachine>(all: &[Named<Replica<M>>], before: &Observed, rep
 
 /// Whether the claims of `message` are durable on its sender's disk: `Accepted(b, i)` claims `i`
 /// entries under `b`; a promise and every message of a leader claim that the ballot is promised.
-pub fn claims_are_durable(disk: &Durable, message: &Message) -> bool {
+pub(crate) fn claims_are_durable(disk: &Durable, message: &Message) -> bool {
     let (accepted_ballot, accepted) = disk.accepted();
     match message {
         Message::Accepted { ballot, accepted: claimed } => {
@@ -188,7 +188,7 @@ pub fn claims_are_durable(disk: &Durable, message: &Message) -> bool {
 }
 
 /// The first message of a step's output that claims more than is durable on its sender's disk.
-pub fn premature<'a>(disk: &Durable, sent: &'a [Envelope]) -> Option<&'a Envelope> {
+pub(crate) fn premature<'a>(disk: &Durable, sent: &'a [Envelope]) -> Option<&'a Envelope> {
     sent.iter().find(|envelope| !claims_are_durable(disk, &envelope.message))
 }
 
@@ -198,7 +198,7 @@ pub fn premature<'a>(disk: &Durable, sent: &'a [Envelope]) -> Option<&'a Envelop
 pub type OfAPair<M> = (&'static str, fn(&Replica<M>, &Replica<M>) -> bool);
 
 /// Predicates that hold for any two replicas of a group at any time.
-pub fn of_a_pair<M: StateMachine>() -> [OfAPair<M>; 4] {
+pub(crate) fn of_a_pair<M: StateMachine>() -> [OfAPair<M>; 4] {
     [
         ("logs with equal accepted ballot are prefixes of each other", |a, b| {
             let (one, other) = (&a.acceptor, &b.acceptor);
@@ -222,7 +222,7 @@ pub fn of_a_pair<M: StateMachine>() -> [OfAPair<M>; 4] {
 
 /// The name of the first predicate that does not hold for some two of the replicas; none if all
 /// hold.
-pub fn broken_pair<M: StateMachine>(replicas: &[&Replica<M>]) -> Option<&'static str> {
+pub(crate) fn broken_pair<M: StateMachine>(replicas: &[&Replica<M>]) -> Option<&'static str> {
     let pairs = replicas
         .iter()
         .enumerate()
@@ -237,7 +237,7 @@ pub fn broken_pair<M: StateMachine>(replicas: &[&Replica<M>]) -> Option<&'static
 /// lower ones. An entry is chosen if the disks of a quorum hold it under one ballot. `disks`: the
 /// disks of all nodes with their numbers, including those of crashed nodes. Checks only rosters that
 /// are in force at some replica.
-pub fn chosen_entries_last<M: StateMachine>(
+pub(crate) fn chosen_entries_last<M: StateMachine>(
     disks: &[(DiskId, &Durable)],
     replicas: &[&Replica<M>],
 ) -> bool {

@@ -165,7 +165,7 @@ impl Log {
 
     /// The start of the earliest batch from which the entries before `end` have at most `bytes` in
     /// total, or `end` if there is no such batch. Panics outside `first..=accepted`.
-    pub fn within_bytes(&self, end: Index, bytes: u64) -> Index {
+    pub(crate) fn within_bytes(&self, end: Index, bytes: u64) -> Index {
         let end_bytes = self.position_bytes(end);
         let reached = |run: &Run| run.start < end && end_bytes - run.start_bytes > bytes;
         let run = self.runs.get(self.runs.partition_point(reached));

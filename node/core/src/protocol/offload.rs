@@ -34,7 +34,7 @@ pub(super) struct Offload {
 
 impl Offload {
     /// Counts a tick.
-    pub fn tick(&mut self, config: &Config, applied: Index, decided: Index) {
+    pub(super) fn tick(&mut self, config: &Config, applied: Index, decided: Index) {
         match &mut self.awaited {
             _ if applied == decided => (self.awaited, self.is_slow) = (None, false),
             Some((awaited, ticks)) if applied < *awaited => {
@@ -49,7 +49,7 @@ impl Offload {
     }
 
     /// Whether `entry`, which is the next one and has the position `index`, is left to the driver.
-    pub fn leaves<M: StateMachine>(
+    pub(super) fn leaves<M: StateMachine>(
         &mut self,
         machine: &M,
         (index, entry): (Index, &[u8]),
@@ -71,7 +71,7 @@ impl Offload {
     }
 
     /// Whether the driver applies the entry at `index`.
-    pub fn waits_at(&self, index: Index) -> bool {
+    pub(super) fn waits_at(&self, index: Index) -> bool {
         self.left == Some(index)
     }
 }

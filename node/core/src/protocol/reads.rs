@@ -51,7 +51,7 @@ impl Read {
 }
 
 impl Reads {
-    pub fn new(ballot: Ballot, boot: u64) -> Reads {
+    pub(super) fn new(ballot: Ballot, boot: u64) -> Reads {
         Reads {
             ballot,
             round: Round { boot, number: 0 },
@@ -64,24 +64,24 @@ impl Reads {
     }
 
     /// Adds a read that arrived when `index` entries were decided or inherited.
-    pub fn arrived(&mut self, origin: Origin, query: &[u8], index: Index) {
+    pub(super) fn arrived(&mut self, origin: Origin, query: &[u8], index: Index) {
         self.reads.push_back(Read { origin, query_bytes: query.len(), index });
         self.queries.extend_from_slice(query);
     }
 
     /// Whether there is room for another read.
-    pub fn has_room(&self, config: &Config) -> bool {
+    pub(super) fn has_room(&self, config: &Config) -> bool {
         let (count, bytes) = (self.reads.len() as u64, self.queries.len() as u64);
         count < config.undecided_max && bytes < config.undecided_bytes_max
     }
 
     /// Whether a round is unconfirmed, so that its request must be repeated.
-    pub fn is_confirming(&self) -> bool {
+    pub(crate) fn is_confirming(&self) -> bool {
         self.confirming > 0
     }
 
     /// Starts a round for all reads that need one, unless a round is unconfirmed.
-    pub fn start_round<M: StateMachine>(&mut self, config: &Config, out: &mut Output<M>) {
+    pub(crate) fn start_round<M: StateMachine>(&mut self, config: &Config, out: &mut Output<M>) {
         let waiting = self.reads.len() - self.confirmed - self.confirming;
         if self.is_confirming() || waiting == 0 {
             return;
@@ -94,7 +94,7 @@ impl Reads {
     }
 
     /// Sends the request of an unconfirmed round to the peers that have not replied.
-    pub fn resend<M: StateMachine>(&self, config: &Config, out: &mut Output<M>) {
+    pub(crate) fn resend<M: StateMachine>(&self, config: &Config, out: &mut Output<M>) {
         if !self.is_confirming() {
             return;
         }
@@ -106,14 +106,19 @@ impl Reads {
     }
 
     /// Counts a confirmation, if it belongs to the current round.
-    pub fn confirmed(&mut self, config: &Config, peer: usize, round: Round) {
+    pub(super) fn confirmed(&mut self, config: &Config, peer: usize, round: Round) {
         if self.is_confirming() && round == self.round {
             self.vote(config, peer);
         }
     }
 
     /// Executes the confirmed reads for which `applied` entries are enough.
-    pub fn answer<M: StateMachine>(&mut self, machine: &M, applied: Index, out: &mut Output<M>) {
+    pub(super) fn answer<M: StateMachine>(
+        &mut self,
+        machine: &M,
+        applied: Index,
+        out: &mut Output<M>,
+    ) {
         let mut rest = Reader(&self.queries);
         loop {
             let ready = self.reads.iter().take(self.confirmed.min(PREFETCH_MAX));
@@ -135,7 +140,7 @@ impl Reads {
     }
 
     /// The requests of all pending reads, which must be redirected when the leadership ends.
-    pub fn origins(&self) -> impl Iterator<Item = Origin> + '_ {
+    pub(super) fn origins(&self) -> impl Iterator<Item = Origin> + '_ {
         self.reads.iter().map(|read| read.origin)
     }
 

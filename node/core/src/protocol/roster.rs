@@ -40,7 +40,7 @@ impl Roster {
     const TAG: &[u8] = b"\0members";
 
     /// Whether an entry is a stop-sign.
-    pub fn is_stop_sign(entry: &[u8]) -> bool {
+    pub(crate) fn is_stop_sign(entry: &[u8]) -> bool {
         entry.starts_with(Roster::TAG)
     }
 
@@ -53,7 +53,7 @@ impl Roster {
 
     /// The roster that `entry` defines if `roster` is in force: none unless `entry` is a stop-sign
     /// with the next number.
-    pub fn of_next(roster: &Option<Roster>, entry: &[u8]) -> Option<Roster> {
+    pub(crate) fn of_next(roster: &Option<Roster>, entry: &[u8]) -> Option<Roster> {
         Roster::of_entry(entry).filter(|next| next.number == Roster::number(roster) + 1)
     }
 

@@ -33,11 +33,11 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    pub const NONE: Limits =
+    pub(super) const NONE: Limits =
         Limits { offered_bytes: u64::MAX, pulled_bytes: u64::MAX, staged_bytes: u64::MAX };
 
     /// `snapshot_bytes`: as configured. `free_bytes`: what memory and disk have for entries.
-    pub fn new(snapshot_bytes: u64, image_bytes: u64, free_bytes: u64) -> Limits {
+    pub(super) fn new(snapshot_bytes: u64, image_bytes: u64, free_bytes: u64) -> Limits {
         let offered_bytes = snapshot_bytes.min(OFFERED_BYTES).max(image_bytes / FRACTION);
         let is_extended = image_bytes > snapshot_bytes;
         Limits {

@@ -51,24 +51,24 @@ pub(super) struct WriteWatch {
 
 impl WriteWatch {
     /// Records that a write has become durable.
-    pub fn completed(&mut self) {
+    pub(super) fn completed(&mut self) {
         self.has_completed = self.limit_ticks > 0 || self.needed_ticks > 0;
     }
 
     /// Whether the last write was slow.
-    pub fn is_slow(&self) -> bool {
+    pub(super) fn is_slow(&self) -> bool {
         self.was_slow
     }
 
     /// The ticks for which the disk of another replica may pause, and still be no worse than this one. Zero
     /// unless this one has just paused.
-    pub fn pause_ticks(&self) -> u32 {
+    pub(crate) fn pause_ticks(&self) -> u32 {
         self.pause.map_or(0, |(ticks, _)| ticks)
     }
 
     /// Counts a tick, at which the oldest pending write has waited for `waited_ticks`. Returns whether
     /// that is too long. Only completed writes change the limit: an idle disk stays as slow as it was.
-    pub fn tick(&mut self, config: &Config, waited_ticks: u32) -> bool {
+    pub(super) fn tick(&mut self, config: &Config, waited_ticks: u32) -> bool {
         let fast_ticks = STALLED_TIMEOUTS * config.election_ticks;
         if core::mem::take(&mut self.has_completed) {
             let highest = self.limit_ticks.max(fast_ticks).saturating_mul(GROWTH_MAX);
@@ -105,7 +105,7 @@ pub(super) struct SaveWatch {
 
 impl SaveWatch {
     /// Notes the decided index in an accept of the leader, which repeats those that this replica refuses.
-    pub fn accept(&mut self, config: &Config, decided: Index) {
+    pub(super) fn accept(&mut self, config: &Config, decided: Index) {
         if self.is_overdue(config) {
             self.leader_decided = self.leader_decided.max(decided);
         }
@@ -113,7 +113,7 @@ impl SaveWatch {
 
     /// Handles a heartbeat of the leader, whose log has `complete` entries. The leader waits for this replica if it
     /// has undecided entries, and decides none of them.
-    pub fn heartbeat(&mut self, config: &Config, leading: Leading, complete: Index) {
+    pub(super) fn heartbeat(&mut self, config: &Config, leading: Leading, complete: Index) {
         // `leading` ends with the entries that were sent here. If this replica lags, all of those are decided.
         let lags = Index::ZERO < leading.accepted && leading.accepted <= self.leader_decided;
         let accepted = if lags { complete } else { leading.accepted };
@@ -129,7 +129,7 @@ impl SaveWatch {
 
     /// Counts a tick. `is_stranded`: whether the replica leads, and has no successor to hand over to.
     /// Returns whether the replica is stalled.
-    pub fn tick(&mut self, config: &Config, is_blocked: bool, is_stranded: bool) -> bool {
+    pub(super) fn tick(&mut self, config: &Config, is_blocked: bool, is_stranded: bool) -> bool {
         if !is_blocked {
             *self = SaveWatch::default();
             return false;
@@ -142,7 +142,7 @@ impl SaveWatch {
     }
 
     /// Whether the replica has been blocked for longer than a change of leader would take.
-    pub fn is_overdue(&self, config: &Config) -> bool {
+    pub(super) fn is_overdue(&self, config: &Config) -> bool {
         self.blocked_ticks > config.election_ticks
     }
 }

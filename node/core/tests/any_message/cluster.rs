@@ -8,23 +8,23 @@ use quorate_core::protocol::{
 };
 use std::collections::BTreeMap;
 
-pub const GROUP: GroupId = GroupId(7);
-pub const MESSAGE_BYTES: usize = 48;
-pub const WINDOW_BYTES: u64 = 256;
+pub(crate) const GROUP: GroupId = GroupId(7);
+pub(crate) const MESSAGE_BYTES: usize = 48;
+pub(crate) const WINDOW_BYTES: u64 = 256;
 /// Maximum size of an entry in a run.
-pub const ENTRY_BYTES_MAX: usize = 80;
+pub(crate) const ENTRY_BYTES_MAX: usize = 80;
 /// Maximum number of messages in transit. The oldest ones are lost first.
 const IN_FLIGHT_MAX: usize = 200;
 
 /// How often each situation occurred, by its description.
-pub type Met = BTreeMap<String, u64>;
+pub(crate) type Met = BTreeMap<String, u64>;
 
-pub fn meet(met: &mut Met, place: impl Into<String>) {
+pub(crate) fn meet(met: &mut Met, place: impl Into<String>) {
     *met.entry(place.into()).or_insert(0) += 1;
 }
 
 #[derive(Clone)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub nodes: Vec<Node>,
     pub network: Vec<Envelope>,
     /// The latest heartbeat and confirmation rounds. Replicas ignore a reply to any other round.
@@ -39,7 +39,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn new(traced: bool) -> Cluster {
+    pub(crate) fn new(traced: bool) -> Cluster {
         let members = Members::new([1, 2, 3].map(NodeId));
         let nodes = members.iter().map(|node| {
             Node::create(Config {
@@ -68,7 +68,7 @@ impl Cluster {
     }
 
     /// Performs a random action that can occur in a correct cluster.
-    pub fn act_honestly(&mut self, random: &mut Random) {
+    pub(crate) fn act_honestly(&mut self, random: &mut Random) {
         let at = random.below(3) as usize;
         match random.below(100) {
             0..40 => self.deliver(random),
@@ -85,7 +85,7 @@ impl Cluster {
 
     /// Delivers a random message in transit. One in eight stays in transit, so that it arrives
     /// again.
-    pub fn deliver(&mut self, random: &mut Random) {
+    pub(crate) fn deliver(&mut self, random: &mut Random) {
         if let Some(envelope) = self.take_any(random) {
             if random.one_in(8) {
                 self.network.push(envelope.clone());
@@ -94,13 +94,13 @@ impl Cluster {
         }
     }
 
-    pub fn take_any(&mut self, random: &mut Random) -> Option<Envelope> {
+    pub(crate) fn take_any(&mut self, random: &mut Random) -> Option<Envelope> {
         let count = self.network.len() as u64;
         (count > 0).then(|| self.network.swap_remove(random.below(count) as usize))
     }
 
     /// Delivers a message to its receiver. A forged address may belong to no node.
-    pub fn receive(&mut self, envelope: Envelope) {
+    pub(crate) fn receive(&mut self, envelope: Envelope) {
         let at = usize::from(envelope.to.0).wrapping_sub(1);
         if at < self.nodes.len() {
             self.step(at, Input::Message(envelope));
@@ -142,20 +142,20 @@ impl Cluster {
         }
     }
 
-    pub fn sync_all(&mut self, at: usize) {
+    pub(crate) fn sync_all(&mut self, at: usize) {
         while let Some(input) = self.nodes[at].sync_or_save() {
             self.step(at, input);
         }
     }
 
     /// Passes a completed write or snapshot of a disk to the replica, if there is one.
-    pub fn step_if(&mut self, at: usize, disk: fn(&mut Node) -> Option<Input<'static>>) {
+    pub(crate) fn step_if(&mut self, at: usize, disk: fn(&mut Node) -> Option<Input<'static>>) {
         if let Some(input) = disk(&mut self.nodes[at]) {
             self.step(at, input);
         }
     }
 
-    pub fn step(&mut self, at: usize, input: Input<'_>) {
+    pub(crate) fn step(&mut self, at: usize, input: Input<'_>) {
         if self.traced {
             println!("{}", show(at, &input));
         }
@@ -165,7 +165,7 @@ impl Cluster {
     }
 
     /// Handles the output of a node after its start.
-    pub fn settle(&mut self, at: usize) {
+    pub(crate) fn settle(&mut self, at: usize) {
         let sent = self.nodes[at].settle(&mut self.met);
         self.send(sent);
     }

@@ -5,7 +5,7 @@ use crate::random::Random;
 use quorate_core::protocol::Record;
 
 /// Damages the records in one way.
-pub fn damage(records: &mut Vec<Record>, random: &mut Random) {
+pub(crate) fn damage(records: &mut Vec<Record>, random: &mut Random) {
     let count = records.len() as u64;
     if count == 0 {
         return;

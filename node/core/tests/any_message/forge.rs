@@ -13,7 +13,7 @@ use quorate_core::session::SessionId;
 const COUNT_MAX: u64 = 1 << 62;
 
 /// Forges messages to one node, the victim.
-pub struct Forger<'a> {
+pub(crate) struct Forger<'a> {
     pub cluster: &'a Cluster,
     pub victim: usize,
     pub random: &'a mut Random,
@@ -21,7 +21,7 @@ pub struct Forger<'a> {
 
 impl Forger<'_> {
     /// Returns a message of any kind, mostly with numbers that the victim knows.
-    pub fn any(&mut self) -> Message {
+    pub(crate) fn any(&mut self) -> Message {
         let (ballot, accepted_ballot) = (self.ballot(), self.ballot());
         let (index, end, round) = (self.index(), self.index(), self.round());
         let flag = self.random.one_in(2);
@@ -78,7 +78,7 @@ impl Forger<'_> {
 
     /// Returns a message with false content that fits `question` as a reply, or as the next
     /// message.
-    pub fn answer(&mut self, question: &Message) -> Option<Message> {
+    pub(crate) fn answer(&mut self, question: &Message) -> Option<Message> {
         Some(match *question {
             Message::Prepare { ballot } => Message::Promise(self.report(ballot)),
             Message::Promise(report) | Message::Hello(report) => {
@@ -129,12 +129,12 @@ impl Forger<'_> {
     }
 
     /// Returns another node than the victim.
-    pub fn other(&mut self) -> NodeId {
+    pub(crate) fn other(&mut self) -> NodeId {
         NodeId(((self.victim as u64 + 1 + self.random.below(2)) % 3) as u16 + 1)
     }
 
     /// Returns a ballot that some replica knows, one near it, or an absurd one.
-    pub fn ballot(&mut self) -> Ballot {
+    pub(crate) fn ballot(&mut self) -> Ballot {
         let whose = *self.random.pick(&[self.victim, self.victim, self.victim, 0, 1, 2]);
         let status = self.status(whose);
         let known = [status.promised, status.promised, status.accepted_ballot, status.leader];
@@ -153,7 +153,7 @@ impl Forger<'_> {
     }
 
     /// Returns an index that the victim knows, one near it, or an absurd one.
-    pub fn index(&mut self) -> Index {
+    pub(crate) fn index(&mut self) -> Index {
         let Status { first, snapshot, applied, decided, accepted, .. } = self.status(self.victim);
         let known = *self.random.pick(&[first, snapshot, applied, decided, accepted]);
         match self.random.below(8) {
@@ -163,7 +163,7 @@ impl Forger<'_> {
         }
     }
 
-    pub fn near(&mut self, index: Index) -> Index {
+    pub(crate) fn near(&mut self, index: Index) -> Index {
         let back = *self.random.pick(&[3, 3, 3, 3, 2, 1, 4, 5]);
         Index((index.0 + 3).saturating_sub(back))
     }
@@ -250,7 +250,7 @@ fn digest(bytes: &[u8]) -> u64 {
 }
 
 /// Returns an extreme number.
-pub fn number(random: &mut Random) -> u64 {
+pub(crate) fn number(random: &mut Random) -> u64 {
     let edges = [0, 1, 7, 8, 9, 1 << 20, 1 << 32, 1 << 40, COUNT_MAX - 1, COUNT_MAX];
     match random.below(6) {
         0 => *random.pick(&[COUNT_MAX + 1, 1 << 63, u64::MAX - 1, u64::MAX]),
@@ -259,14 +259,14 @@ pub fn number(random: &mut Random) -> u64 {
 }
 
 /// Returns a few entries, none, or many more than a window holds.
-pub fn entries(random: &mut Random) -> Entries {
+pub(crate) fn entries(random: &mut Random) -> Entries {
     let count = if random.one_in(16) { 200 } else { random.below(6) };
     let bytes: Vec<Vec<u8>> = (0..count).map(|_| command(random)).collect();
     Entries::of(bytes.iter().map(Vec::as_slice))
 }
 
 /// Returns a command, random bytes or nothing, of at most `ENTRY_BYTES_MAX` bytes.
-pub fn command(random: &mut Random) -> Vec<u8> {
+pub(crate) fn command(random: &mut Random) -> Vec<u8> {
     let mut entry = Vec::new();
     let (session, number) = (SessionId(1 + random.below(20)), random.below(9));
     let acknowledged = random.below(9);

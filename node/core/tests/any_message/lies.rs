@@ -20,7 +20,7 @@ const ECHOES_MAX: u64 = 32;
 
 impl Cluster {
     /// Performs a random action, in three of ten cases a lie.
-    pub fn act(&mut self, random: &mut Random) {
+    pub(crate) fn act(&mut self, random: &mut Random) {
         match random.below(100) {
             0..70 => self.act_honestly(random),
             70..82 => self.lie(random),
@@ -145,7 +145,7 @@ impl Cluster {
 
     /// Tells a few lies, then delivers all messages without timers and requests. Each cause may
     /// lead to one transfer of the whole log and snapshot, and to a few other messages.
-    pub fn die_away(&mut self, random: &mut Random) {
+    pub(crate) fn die_away(&mut self, random: &mut Random) {
         let waiting = |node: &Node| node.unsynced() as u64;
         let before = self.network.len() as u64 + self.nodes.iter().map(waiting).sum::<u64>();
         let (sent, forged) = (self.sent, self.forged);

@@ -30,11 +30,11 @@ unsafe impl GlobalAlloc for Counting {
 }
 
 /// Number of bytes that this thread has allocated so far, including freed ones.
-pub fn allocated() -> usize {
+pub(crate) fn allocated() -> usize {
     ALLOCATED.get()
 }
 
 /// Number of bytes that this thread has allocated and not freed.
-pub fn held() -> usize {
+pub(crate) fn held() -> usize {
     HELD.get()
 }

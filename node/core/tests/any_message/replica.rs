@@ -12,7 +12,7 @@ use quorate_core::protocol::{
 use std::collections::BTreeSet;
 
 #[derive(Clone)]
-pub struct Node {
+pub(crate) struct Node {
     config: Config,
     pub memory: Memory<Store>,
     out: Output<Store>,
@@ -24,20 +24,20 @@ pub struct Node {
 
 impl Node {
     /// Creates a node with an empty disk. Its output must then be passed to `settle`.
-    pub fn create(config: Config) -> Node {
+    pub(crate) fn create(config: Config) -> Node {
         let mut out = Output::default();
         let memory = Memory::create(config.clone(), Store::default(), &mut out);
         Node { config, memory, out, history: Vec::new(), waiting: BTreeSet::new() }
     }
 
-    pub fn replica(&self) -> &Replica<Store> {
+    pub(crate) fn replica(&self) -> &Replica<Store> {
         self.memory.replica.as_ref().expect("a node starts again at once")
     }
 
     // --- Inputs --------------------------------------------------------------------------------
 
     /// Passes an input to the replica. Returns the messages that it sends.
-    pub fn step(&mut self, input: Input<'_>, met: &mut Met) -> Vec<Envelope> {
+    pub(crate) fn step(&mut self, input: Input<'_>, met: &mut Met) -> Vec<Envelope> {
         if let Input::Request(Request { number, .. }) = input {
             self.waiting.insert(number);
         }
@@ -52,7 +52,7 @@ impl Node {
     }
 
     /// Makes the oldest write durable. Returns the input that reports it.
-    pub fn sync(&mut self) -> Option<Input<'static>> {
+    pub(crate) fn sync(&mut self) -> Option<Input<'static>> {
         let write = self.memory.disk.sync().expect("it was replayed when it was written")?;
         self.history.extend(write.records);
         self.check_restarts();
@@ -60,7 +60,7 @@ impl Node {
     }
 
     /// Makes the oldest snapshot durable. Returns the input that reports it.
-    pub fn save(&mut self) -> Option<Input<'static>> {
+    pub(crate) fn save(&mut self) -> Option<Input<'static>> {
         let saved = self.memory.disk.save()?;
         self.check_restarts();
         Some(saved)
@@ -68,24 +68,24 @@ impl Node {
 
     /// Makes the oldest write durable, or the oldest snapshot if there is no write. Returns the
     /// input that reports it.
-    pub fn sync_or_save(&mut self) -> Option<Input<'static>> {
+    pub(crate) fn sync_or_save(&mut self) -> Option<Input<'static>> {
         self.sync().or_else(|| self.save())
     }
 
     /// Number of writes and snapshots that are not durable yet.
-    pub fn unsynced(&self) -> usize {
+    pub(crate) fn unsynced(&self) -> usize {
         self.memory.disk.unsynced.len() + self.memory.disk.saving.len()
     }
 
     /// The largest number of messages that a transfer of the log and the newest snapshot takes.
-    pub fn pieces(&self) -> u64 {
+    pub(crate) fn pieces(&self) -> u64 {
         let (log, images) = (self.replica().log(), self.memory.disk.images.values());
         let image_bytes = images.map(|image| image.size_bytes()).max().unwrap_or(0);
         log.accepted().since(log.first()) + (image_bytes / MESSAGE_BYTES) as u64
     }
 
     /// Crashes and restarts the node. A random number of the unsynced records survive.
-    pub fn crash(&mut self, random: &mut Random) {
+    pub(crate) fn crash(&mut self, random: &mut Random) {
         let unsynced = self.memory.disk.unsynced_records() as u64;
         let kept = random.below(unsynced + 1) as usize;
         let records = self.memory.disk.unsynced.iter().flat_map(|write| &write.records);
@@ -95,7 +95,7 @@ impl Node {
     }
 
     /// Restarts the node with these records, and sometimes with a wrong snapshot or none.
-    pub fn start_from(
+    pub(crate) fn start_from(
         &mut self,
         records: &[Record],
         random: &mut Random,
@@ -129,7 +129,7 @@ impl Node {
     // --- Outputs -------------------------------------------------------------------------------
 
     /// Handles the output of a step as a driver does, and checks it. Returns the messages to send.
-    pub fn settle(&mut self, met: &mut Met) -> Vec<Envelope> {
+    pub(crate) fn settle(&mut self, met: &mut Met) -> Vec<Envelope> {
         assert_eq!(invariants::broken(&invariants::of_a_replica(), self.replica()), None);
         self.check_output();
         if let Some(write) = self.out.take_write() {

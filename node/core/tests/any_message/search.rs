@@ -5,14 +5,14 @@ use crate::random::{Random, setting};
 use std::panic::{self, AssertUnwindSafe};
 
 /// The default number of runs.
-pub const RUNS: u64 = 500;
+pub(crate) const RUNS: u64 = 500;
 
 /// An action on a cluster. The random generator determines it completely.
-pub type Act = fn(&mut Cluster, &mut Random);
+pub(crate) type Act = fn(&mut Cluster, &mut Random);
 
 /// Performs `RUNS=` runs of `ACTIONS=` actions, each on a new cluster. Panics with a shortened
 /// version of the first run that fails, or if a situation in `sometimes` never occurred.
-pub fn search(act: Act, sometimes: &[&str]) {
+pub(crate) fn search(act: Act, sometimes: &[&str]) {
     let mut random = Random::seeded();
     let mut met = Met::new();
     for _ in 0..setting("RUNS", RUNS) {

@@ -29,7 +29,7 @@ const NO_PASSWORD: Error =
 const UNKNOWN_ROLE: Error = Error::unmet("role name not found");
 const INVALID: Error = Error::Of(Code::InvalidArgument, "invalid auth management");
 
-pub async fn enable(client: Client, _: Empty) -> Result<HeaderResponse> {
+pub(crate) async fn enable(client: Client, _: Empty) -> Result<HeaderResponse> {
     edit(&client, |users| match users.user(ROOT) {
         _ if users.are_enabled() => Ok(Vec::new()),
         None => Err(Error::unmet("root user does not exist")),
@@ -39,18 +39,18 @@ pub async fn enable(client: Client, _: Empty) -> Result<HeaderResponse> {
     .await
 }
 
-pub async fn disable(client: Client, _: Empty) -> Result<HeaderResponse> {
+pub(crate) async fn disable(client: Client, _: Empty) -> Result<HeaderResponse> {
     let edits = [set_enabled(false), (TOKEN_KEY.into(), None)];
     change(&client, |users| Ok(if users.are_enabled() { edits.to_vec() } else { Vec::new() })).await
 }
 
-pub async fn status(client: Client, _: Empty) -> Result<AuthStatusResponse> {
+pub(crate) async fn status(client: Client, _: Empty) -> Result<AuthStatusResponse> {
     let (header, (enabled, auth_revision)) =
         read(&client, |_| false, |users| Ok((users.are_enabled(), users.revision()))).await?;
     Ok(AuthStatusResponse { header, enabled, auth_revision })
 }
 
-pub async fn authenticate(
+pub(crate) async fn authenticate(
     client: Client,
     request: AuthenticateRequest,
 ) -> Result<AuthenticateResponse> {
@@ -77,7 +77,10 @@ pub async fn authenticate(
     Ok(AuthenticateResponse { header: front.header(&state, state.revision()), token })
 }
 
-pub async fn add_user(client: Client, request: AuthUserAddRequest) -> Result<HeaderResponse> {
+pub(crate) async fn add_user(
+    client: Client,
+    request: AuthUserAddRequest,
+) -> Result<HeaderResponse> {
     let (name, options) = (request.name.clone().into(), Some(request.options.unwrap_or_default()));
     let mut user = User { name, options, ..User::default() };
     if user.has_password() {
@@ -91,18 +94,24 @@ pub async fn add_user(client: Client, request: AuthUserAddRequest) -> Result<Hea
     .await
 }
 
-pub async fn get_user(client: Client, AuthName { name }: AuthName) -> Result<AuthRolesResponse> {
+pub(crate) async fn get_user(
+    client: Client,
+    AuthName { name }: AuthName,
+) -> Result<AuthRolesResponse> {
     let roles = |users: Users<'_>| Ok(user(users, &name)?.roles);
     let (header, roles) = read(&client, |own| own.name == name, roles).await?;
     Ok(AuthRolesResponse { header, roles })
 }
 
-pub async fn list_users(client: Client, _: Empty) -> Result<AuthUserListResponse> {
+pub(crate) async fn list_users(client: Client, _: Empty) -> Result<AuthUserListResponse> {
     let (header, users) = read(&client, |_| false, |users| Ok(users.names(USER))).await?;
     Ok(AuthUserListResponse { header, users })
 }
 
-pub async fn delete_user(client: Client, AuthName { name }: AuthName) -> Result<HeaderResponse> {
+pub(crate) async fn delete_user(
+    client: Client,
+    AuthName { name }: AuthName,
+) -> Result<HeaderResponse> {
     change(&client, |users| match users.are_enabled() && name == ROOT {
         true => Err(INVALID),
         false => user(users, &name).map(|_| vec![(item(USER, &name), None)]),
@@ -110,7 +119,7 @@ pub async fn delete_user(client: Client, AuthName { name }: AuthName) -> Result<
     .await
 }
 
-pub async fn change_password(
+pub(crate) async fn change_password(
     client: Client,
     request: AuthUserChangePasswordRequest,
 ) -> Result<HeaderResponse> {
@@ -126,7 +135,7 @@ pub async fn change_password(
     .await
 }
 
-pub async fn grant_role(
+pub(crate) async fn grant_role(
     client: Client,
     request: AuthUserGrantRoleRequest,
 ) -> Result<HeaderResponse> {
@@ -142,7 +151,7 @@ pub async fn grant_role(
     .await
 }
 
-pub async fn revoke_role(
+pub(crate) async fn revoke_role(
     client: Client,
     request: AuthUserRevokeRoleRequest,
 ) -> Result<HeaderResponse> {
@@ -156,7 +165,10 @@ pub async fn revoke_role(
     .await
 }
 
-pub async fn add_role(client: Client, AuthName { name }: AuthName) -> Result<HeaderResponse> {
+pub(crate) async fn add_role(
+    client: Client,
+    AuthName { name }: AuthName,
+) -> Result<HeaderResponse> {
     change(&client, |users| match users.role(&name) {
         _ if name.is_empty() => Err(Error::Of(Code::InvalidArgument, "role name is empty")),
         Some(_) => Err(Error::unmet("role name already exists")),
@@ -165,7 +177,7 @@ pub async fn add_role(client: Client, AuthName { name }: AuthName) -> Result<Hea
     .await
 }
 
-pub async fn get_role(client: Client, request: AuthRole) -> Result<AuthRoleGetResponse> {
+pub(crate) async fn get_role(client: Client, request: AuthRole) -> Result<AuthRoleGetResponse> {
     let permissions = |users: Users<'_>| Ok(role(users, &request.role)?.key_permission);
     let (header, mut perm) = read(&client, |own| own.has_role(&request.role), permissions).await?;
     // etcd stores any number, which grants nothing.
@@ -173,12 +185,12 @@ pub async fn get_role(client: Client, request: AuthRole) -> Result<AuthRoleGetRe
     Ok(AuthRoleGetResponse { header, perm })
 }
 
-pub async fn list_roles(client: Client, _: Empty) -> Result<AuthRolesResponse> {
+pub(crate) async fn list_roles(client: Client, _: Empty) -> Result<AuthRolesResponse> {
     let (header, roles) = read(&client, |_| false, |users| Ok(users.names(ROLE))).await?;
     Ok(AuthRolesResponse { header, roles })
 }
 
-pub async fn delete_role(
+pub(crate) async fn delete_role(
     client: Client,
     AuthRole { role: name }: AuthRole,
 ) -> Result<HeaderResponse> {
@@ -194,7 +206,7 @@ pub async fn delete_role(
     .await
 }
 
-pub async fn grant_permission(
+pub(crate) async fn grant_permission(
     client: Client,
     request: AuthRoleGrantPermissionRequest,
 ) -> Result<HeaderResponse> {
@@ -225,7 +237,7 @@ pub async fn grant_permission(
     .await
 }
 
-pub async fn revoke_permission(
+pub(crate) async fn revoke_permission(
     client: Client,
     request: AuthRoleRevokePermissionRequest,
 ) -> Result<HeaderResponse> {

@@ -11,7 +11,7 @@ use crate::users::Rights;
 use crate::users::tokens::Token;
 
 #[derive(Clone)]
-pub struct Client {
+pub(crate) struct Client {
     pub front: Arc<Front>,
     pub sender: Sender,
     proof: Proof,
@@ -28,7 +28,7 @@ enum Proof {
 }
 
 impl Client {
-    pub fn new(
+    pub(crate) fn new(
         front: Arc<Front>,
         sender: Sender,
         token: Option<&[u8]>,
@@ -42,7 +42,7 @@ impl Client {
     }
 
     /// Returns what the client may do with the keys of a state. Check each state that a call reads.
-    pub fn rights<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
+    pub(crate) fn rights<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
         state.check_restored()?;
         self.identity(state)
     }
@@ -64,7 +64,7 @@ impl Client {
 
     /// Returns `state` if `check` passes on it. A refusal is checked again on a confirmed state, which is then
     /// returned: a right that another node has just granted holds here, too.
-    pub async fn allowed(
+    pub(crate) async fn allowed(
         &self,
         state: Arc<State>,
         check: impl Fn(&Rights<'_>) -> Result<()>,
@@ -73,7 +73,7 @@ impl Client {
     }
 
     /// As [`Client::allowed`], for a check that etcd has added in 3.5.28, and that `--legacy-access` skips.
-    pub async fn allowed_unless_legacy(
+    pub(crate) async fn allowed_unless_legacy(
         &self,
         state: Arc<State>,
         check: impl Fn(&Rights<'_>, &State) -> Result<()>,
@@ -98,18 +98,21 @@ impl Client {
     }
 
     /// Returns a [confirmed](Front::confirmed) state, if `check` passes on it.
-    pub async fn confirmed(&self, check: impl Fn(&Rights<'_>) -> Result<()>) -> Result<Arc<State>> {
+    pub(crate) async fn confirmed(
+        &self,
+        check: impl Fn(&Rights<'_>) -> Result<()>,
+    ) -> Result<Arc<State>> {
         let state = self.front.confirmed().await?;
         check(&self.rights(&state)?).map(|()| state)
     }
 
     /// Returns the [local](Front::local) state, if the client has all rights.
-    pub async fn as_root(&self) -> Result<Arc<State>> {
+    pub(crate) async fn as_root(&self) -> Result<Arc<State>> {
         self.allowed(self.front.local().await?, |rights| rights.root()).await
     }
 
     /// Proposes a transaction or a revocation. It runs only while the users are those with which `check` has passed.
-    pub async fn propose(
+    pub(crate) async fn propose(
         &self,
         operation: &Operation<'_>,
         check: impl Fn(&Rights<'_>, &State) -> Result<()>,

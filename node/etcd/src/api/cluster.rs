@@ -22,7 +22,7 @@ const STAYS_ALONE: Error = Error::unmet(
 );
 const URLS_MAX: usize = 8;
 
-pub async fn list(client: Client, request: MemberListRequest) -> Result<MemberListResponse> {
+pub(crate) async fn list(client: Client, request: MemberListRequest) -> Result<MemberListResponse> {
     let front = &client.front;
     let state = if request.linearizable { front.barrier().await? } else { front.latest().await? };
     let state = match client.allowed_unless_legacy(state, |rights, _| rights.named()).await {
@@ -43,7 +43,7 @@ fn own_urls(front: &Front) -> MemberListResponse {
 }
 
 /// The member gets a seat, and no vote until it runs and has caught up. So no addition can cost the quorum.
-pub async fn add(client: Client, request: MemberAddRequest) -> Result<MemberAddResponse> {
+pub(crate) async fn add(client: Client, request: MemberAddRequest) -> Result<MemberAddResponse> {
     let front = &client.front;
     drop(client.as_root().await?);
     let (urls, address) = checked(front, request.peer_ur_ls).await?;
@@ -68,7 +68,10 @@ pub async fn add(client: Client, request: MemberAddRequest) -> Result<MemberAddR
     Ok(MemberAddResponse { header, member: Some(member), members })
 }
 
-pub async fn remove(client: Client, MemberId { id }: MemberId) -> Result<MemberListResponse> {
+pub(crate) async fn remove(
+    client: Client,
+    MemberId { id }: MemberId,
+) -> Result<MemberListResponse> {
     let (front, node) = (&client.front, find(&client, id).await?);
     // First, or the member would be listed again.
     let give_up = |state: &State| {
@@ -84,7 +87,10 @@ pub async fn remove(client: Client, MemberId { id }: MemberId) -> Result<MemberL
     changed(front, front.change_members(remove).await?).await
 }
 
-pub async fn promote(client: Client, MemberId { id }: MemberId) -> Result<MemberListResponse> {
+pub(crate) async fn promote(
+    client: Client,
+    MemberId { id }: MemberId,
+) -> Result<MemberListResponse> {
     let front = &client.front;
     find(&client, id).await?;
     let members = members(front, &front.state(), listed(&front.state()));
@@ -99,7 +105,10 @@ pub async fn promote(client: Client, MemberId { id }: MemberId) -> Result<Member
     changed(front, front.change_members(promote).await?).await
 }
 
-pub async fn update(client: Client, request: MemberUpdateRequest) -> Result<MemberListResponse> {
+pub(crate) async fn update(
+    client: Client,
+    request: MemberUpdateRequest,
+) -> Result<MemberListResponse> {
     let (front, node) = (&client.front, find(&client, request.id).await?);
     let (urls, address) = checked(front, request.peer_ur_ls).await?;
     let edits = |state: &State| {
@@ -124,7 +133,7 @@ pub async fn update(client: Client, request: MemberUpdateRequest) -> Result<Memb
     changed(front, front.change_members(relocate).await?).await
 }
 
-pub async fn move_leader(client: Client, request: MoveLeaderRequest) -> Result<Empty> {
+pub(crate) async fn move_leader(client: Client, request: MoveLeaderRequest) -> Result<Empty> {
     let (front, state) = (&client.front, client.as_root().await?);
     if state.leader != Some(front.node) {
         return Err(Error::unmet("not leader"));

@@ -14,7 +14,7 @@ use crate::proto::{
     self, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
 
-pub fn txn(request: &TxnRequest) -> Result<Txn<'_>> {
+pub(super) fn txn(request: &TxnRequest) -> Result<Txn<'_>> {
     Ok(Txn {
         compares: request.compare.iter().map(compare).collect::<Result<_>>()?,
         success: request.success.iter().map(step).collect::<Result<_>>()?,
@@ -23,7 +23,7 @@ pub fn txn(request: &TxnRequest) -> Result<Txn<'_>> {
 }
 
 /// Returns the error for the first compare or step without a key. etcd has another one for an empty step.
-pub fn missing_key(request: &TxnRequest) -> Option<Error> {
+pub(super) fn missing_key(request: &TxnRequest) -> Option<Error> {
     let of_key = |key: &Bytes| key.is_empty().then_some(Error::Invalid(Invalid::EmptyKey));
     let of_step = |step: &RequestOp| match &step.request {
         None => Some(Refusal::NoKey.into()),
@@ -37,7 +37,7 @@ pub fn missing_key(request: &TxnRequest) -> Option<Error> {
 }
 
 /// Returns the response to a transaction. As in etcd, the headers of its steps have only a revision.
-pub fn txn_response(TxnReply { succeeded, steps }: TxnReply) -> TxnResponse {
+pub(super) fn txn_response(TxnReply { succeeded, steps }: TxnReply) -> TxnResponse {
     let header = Some(ResponseHeader::default());
     TxnResponse { header, succeeded, responses: steps.into_iter().map(step_response).collect() }
 }
@@ -45,7 +45,7 @@ pub fn txn_response(TxnReply { succeeded, steps }: TxnReply) -> TxnResponse {
 /// Makes the pairs of a response. Their keys and small values share buffers, because an allocation for each would
 /// take more memory than the store has for the pair.
 #[derive(Default)]
-pub struct KeyValues {
+pub(super) struct KeyValues {
     buffer: BytesMut,
     copied_bytes: usize,
 }
@@ -71,7 +71,7 @@ impl AsRef<[u8]> for SharedKey {
 impl KeyValues {
     const BUFFER_BYTES_MAX: usize = 64 << 10;
 
-    pub fn of(&mut self, pair: Pair) -> KeyValue {
+    pub(super) fn of(&mut self, pair: Pair) -> KeyValue {
         let stamp = pair.stamp();
         let key = if pair.has_large_key() {
             Bytes::from_owner(SharedKey(pair.clone()))
@@ -93,7 +93,7 @@ impl KeyValues {
         }
     }
 
-    pub fn copy(&mut self, bytes: &[u8]) -> Bytes {
+    pub(super) fn copy(&mut self, bytes: &[u8]) -> Bytes {
         if self.buffer.capacity() < bytes.len() {
             // Buffers grow with the response, so that a small one stays small.
             let size_bytes = self.copied_bytes.clamp(128, KeyValues::BUFFER_BYTES_MAX);
@@ -105,7 +105,7 @@ impl KeyValues {
     }
 }
 
-pub fn key_value(pair: Pair) -> KeyValue {
+pub(super) fn key_value(pair: Pair) -> KeyValue {
     KeyValues::default().of(pair)
 }
 

@@ -15,13 +15,13 @@ use crate::proto::{
 
 const NO_KEY: Error = Error::Unknown("\"leader\" field must be provided");
 
-pub async fn campaign(client: Client, request: CampaignRequest) -> Result<CampaignResponse> {
+pub(crate) async fn campaign(client: Client, request: CampaignRequest) -> Result<CampaignResponse> {
     let (header, leader) =
         lock::acquire(client, request.name, request.lease, Some(request.value)).await?;
     Ok(CampaignResponse { header, leader: Some(leader) })
 }
 
-pub async fn proclaim(client: Client, request: ProclaimRequest) -> Result<HeaderResponse> {
+pub(crate) async fn proclaim(client: Client, request: ProclaimRequest) -> Result<HeaderResponse> {
     let own = request.leader.ok_or(NO_KEY)?;
     let put = PutRequest {
         key: own.key.clone(),
@@ -35,17 +35,20 @@ pub async fn proclaim(client: Client, request: ProclaimRequest) -> Result<Header
     }
 }
 
-pub async fn resign(client: Client, request: ResignRequest) -> Result<HeaderResponse> {
+pub(crate) async fn resign(client: Client, request: ResignRequest) -> Result<HeaderResponse> {
     Ok(HeaderResponse { header: lock::leave(client, request.leader.ok_or(NO_KEY)?).await?.header })
 }
 
-pub async fn leader(client: Client, request: LeaderRequest) -> Result<LeaderResponse> {
+pub(crate) async fn leader(client: Client, request: LeaderRequest) -> Result<LeaderResponse> {
     let (response, _) = leader_at(client, &request.name, 0).await?;
     if response.kv.is_some() { Ok(response) } else { Err(Error::Unknown("election: no leader")) }
 }
 
 /// Returns the leader, and then each further leader and each of their values.
-pub fn observe(client: Client, requests: Messages<LeaderRequest>) -> Messages<LeaderResponse> {
+pub(crate) fn observe(
+    client: Client,
+    requests: Messages<LeaderRequest>,
+) -> Messages<LeaderResponse> {
     let of_name = move |LeaderRequest { name }| {
         let client = client.clone();
         stream::try_unfold(None, move |seen| next_leader(client.clone(), name.clone(), seen))

@@ -20,7 +20,7 @@ use crate::users::{Right, Rights};
 /// A reply with this many of the largest pairs is within all limits.
 const FEW_KEYS_MAX: usize = 256;
 
-pub async fn range(client: Client, mut request: RangeRequest) -> Result<RangeResponse> {
+pub(crate) async fn range(client: Client, mut request: RangeRequest) -> Result<RangeResponse> {
     request.revision = request.revision.max(0);
     let mut whole = txn(client, of_step(Request::RequestRange(request))).await?;
     let Response::ResponseRange(step) = only_step(&mut whole) else {
@@ -29,7 +29,7 @@ pub async fn range(client: Client, mut request: RangeRequest) -> Result<RangeRes
     Ok(RangeResponse { header: whole.header, ..step })
 }
 
-pub async fn put(client: Client, request: PutRequest) -> Result<PutResponse> {
+pub(crate) async fn put(client: Client, request: PutRequest) -> Result<PutResponse> {
     let lease = LeaseId(request.lease);
     let mut whole = match run(&client, of_step(Request::RequestPut(request)), lease).await {
         // Outside of a transaction, etcd checks the lease first.
@@ -43,7 +43,7 @@ pub async fn put(client: Client, request: PutRequest) -> Result<PutResponse> {
     Ok(PutResponse { header: whole.header, ..step })
 }
 
-pub async fn delete_range(
+pub(crate) async fn delete_range(
     client: Client,
     request: DeleteRangeRequest,
 ) -> Result<DeleteRangeResponse> {
@@ -54,7 +54,7 @@ pub async fn delete_range(
     Ok(DeleteRangeResponse { header: whole.header, ..step })
 }
 
-pub async fn txn(client: Client, request: TxnRequest) -> Result<TxnResponse> {
+pub(crate) async fn txn(client: Client, request: TxnRequest) -> Result<TxnResponse> {
     run(&client, request, LeaseId::NONE).await
 }
 
@@ -110,7 +110,7 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
     Ok(TxnResponse { header, ..response })
 }
 
-pub async fn compact(client: Client, request: CompactionRequest) -> Result<HeaderResponse> {
+pub(crate) async fn compact(client: Client, request: CompactionRequest) -> Result<HeaderResponse> {
     let front = &client.front;
     let is_legacy = front.limits.legacy_access;
     drop(client.confirmed(|rights| if is_legacy { rights.known() } else { rights.root() }).await?);

@@ -29,7 +29,7 @@ const RENEWAL_BYTES: usize = 512;
 /// A reply with more keys or leases waits for memory.
 const FEW_ITEMS_MAX: usize = 256;
 
-pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseResponse> {
+pub(crate) async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseResponse> {
     let front = &client.front;
     let is_legacy = front.limits.legacy_access;
     let may_grant = |rights: &Rights<'_>| if is_legacy { Ok(()) } else { rights.named() };
@@ -56,7 +56,7 @@ pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseRe
     }
 }
 
-pub async fn revoke(client: Client, lease: proto::LeaseId) -> Result<HeaderResponse> {
+pub(crate) async fn revoke(client: Client, lease: proto::LeaseId) -> Result<HeaderResponse> {
     let (front, lease) = (&client.front, LeaseId(lease.id));
     let check = |rights: &Rights<'_>, state: &State| {
         if !front.limits.legacy_access {
@@ -71,7 +71,10 @@ pub async fn revoke(client: Client, lease: proto::LeaseId) -> Result<HeaderRespo
 
 /// Reads all requests that memory allows, because expiries wait only for the renewals that a node has read. A
 /// client renews all its leases over one stream, and that of Go repeats unanswered ones twice a second.
-pub fn keep_alive(client: Client, requests: Messages<proto::LeaseId>) -> Messages<LeaseResponse> {
+pub(crate) fn keep_alive(
+    client: Client,
+    requests: Messages<proto::LeaseId>,
+) -> Messages<LeaseResponse> {
     let mut requests = requests.fuse();
     let mut renewals = FuturesOrdered::new();
     let responses = stream::poll_fn(move |context| {
@@ -95,7 +98,7 @@ pub fn keep_alive(client: Client, requests: Messages<proto::LeaseId>) -> Message
 }
 
 /// An unknown lease has -1 seconds.
-pub async fn time_to_live(
+pub(crate) async fn time_to_live(
     client: Client,
     request: LeaseTimeToLiveRequest,
 ) -> Result<LeaseTimeToLiveResponse> {
@@ -128,7 +131,7 @@ pub async fn time_to_live(
     Ok(LeaseTimeToLiveResponse { header, id, ttl, granted_ttl: lease.ttl_s as i64, keys })
 }
 
-pub async fn list(client: Client, _: Empty) -> Result<LeaseLeasesResponse> {
+pub(crate) async fn list(client: Client, _: Empty) -> Result<LeaseLeasesResponse> {
     let front = &client.front;
     // etcd needs no quorum for this, so etcdctl would repeat it without end.
     let has_leader = front.state().leader.is_some();

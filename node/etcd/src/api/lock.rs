@@ -55,7 +55,7 @@ struct Entered {
     contender: Contender,
 }
 
-pub async fn lock(
+pub(crate) async fn lock(
     client: Client,
     LockRequest { name, lease }: LockRequest,
 ) -> Result<LockResponse> {
@@ -63,7 +63,7 @@ pub async fn lock(
     Ok(LockResponse { header, key })
 }
 
-pub async fn unlock(
+pub(crate) async fn unlock(
     client: Client,
     UnlockRequest { key }: UnlockRequest,
 ) -> Result<HeaderResponse> {

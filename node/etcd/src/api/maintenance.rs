@@ -11,7 +11,7 @@ use crate::proto::{
     HeaderResponse, HealthCheckResponse, StatusResponse,
 };
 
-pub async fn status(client: Client, _: Empty) -> Result<StatusResponse> {
+pub(crate) async fn status(client: Client, _: Empty) -> Result<StatusResponse> {
     let front = &client.front;
     let state =
         client.allowed_unless_legacy(front.latest().await?, |rights, _| rights.named()).await?;
@@ -57,7 +57,7 @@ fn alarmed_by_quota(front: &Front, state: &State) -> Option<u64> {
 
 /// The only alarm is NOSPACE. One that a client has raised lasts until it is disarmed. That of the quota follows
 /// the size of the store: while that is full it is back at once, as in etcd after the next write.
-pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmResponse> {
+pub(crate) async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmResponse> {
     let (front, alarm) = (&client.front, AlarmType::Nospace.into());
     let mut state =
         client.allowed_unless_legacy(front.latest().await?, |rights, _| rights.named()).await?;
@@ -91,7 +91,7 @@ pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmRespons
 
 /// Hashes the keys as they were at a revision, with their stamps. Unlike in etcd, earlier revisions do not count,
 /// because members hold different amounts of them.
-pub async fn hash_keys(
+pub(crate) async fn hash_keys(
     client: Client,
     HashRequest { revision }: HashRequest,
 ) -> Result<HashResponse> {
@@ -118,18 +118,18 @@ pub async fn hash_keys(
     tokio::task::spawn_blocking(hash).await.unwrap_or(Err(Error::Stopped))
 }
 
-pub async fn hash(client: Client, _: Empty) -> Result<HashResponse> {
+pub(crate) async fn hash(client: Client, _: Empty) -> Result<HashResponse> {
     let response = hash_keys(client, HashRequest::default()).await?;
     Ok(HashResponse { compact_revision: 0, ..response })
 }
 
 /// There are no free pages.
-pub async fn defragment(client: Client, _: Empty) -> Result<HeaderResponse> {
+pub(crate) async fn defragment(client: Client, _: Empty) -> Result<HeaderResponse> {
     let state = client.allowed(client.front.latest().await?, |rights| rights.root()).await?;
     Ok(HeaderResponse { header: client.front.header(&state, state.revision()) })
 }
 
 /// Replies *serving*, as etcd does whenever it accepts calls.
-pub async fn health(_: Client, _: Empty) -> Result<HealthCheckResponse> {
+pub(crate) async fn health(_: Client, _: Empty) -> Result<HealthCheckResponse> {
     Ok(HealthCheckResponse { status: 1 })
 }

@@ -14,7 +14,7 @@ use crate::front::{Front, ReplyClass, Reserved, Share, State};
 use crate::proto::TxnRequest;
 
 /// The memory of a pair or an event in a response, besides its bytes.
-pub const ITEM_BYTES: usize = 256;
+pub(crate) const ITEM_BYTES: usize = 256;
 /// A read of more keys and changes runs in another thread, so that it delays no other call.
 const QUICK_MAX: usize = 2_000;
 /// The largest message of gRPC, less the other fields of a response.
@@ -22,13 +22,13 @@ const REPLY_BYTES_MAX: usize = (2 << 30) - (1 << 20);
 
 /// A transaction, and the request from which it was made.
 #[derive(Clone, Copy)]
-pub struct Checked<'a> {
+pub(super) struct Checked<'a> {
     pub request: &'a TxnRequest,
     pub txn: &'a Txn<'a>,
 }
 
 /// A transaction that has run.
-pub struct Written {
+pub(super) struct Written {
     /// The revision on which it ran.
     pub before: Revision,
     /// The memory that its reply was expected to need.
@@ -68,7 +68,7 @@ struct Interest(Arc<AtomicBool>);
 
 /// Calls `read` on `state` or a later one. The memory of the result is reserved until the caller has passed it
 /// on.
-pub async fn on_view<T: Send + 'static>(
+pub(super) async fn on_view<T: Send + 'static>(
     front: &Arc<Front>,
     Checked { request, txn }: Checked<'_>,
     mut state: Arc<State>,

@@ -33,7 +33,7 @@ struct Blobs {
     remaining_bytes: u64,
 }
 
-pub fn snapshot(client: Client, requests: Messages<Empty>) -> Messages<SnapshotResponse> {
+pub(crate) fn snapshot(client: Client, requests: Messages<Empty>) -> Messages<SnapshotResponse> {
     // If a connection is closed with an unread request, the kernel resets it, and drops the end of the response.
     requests.into_future().then(|_| start(client)).try_flatten_stream().boxed()
 }

@@ -69,7 +69,7 @@ struct Entry {
     is_quiet: bool,
 }
 
-pub fn watch(client: Client, requests: Messages<WatchRequest>) -> Messages<WatchResponse> {
+pub(crate) fn watch(client: Client, requests: Messages<WatchRequest>) -> Messages<WatchResponse> {
     let stream = Stream {
         subscription: client.front.watchers.subscribe(),
         client,

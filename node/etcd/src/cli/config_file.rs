@@ -18,7 +18,7 @@ const MERGE: &str = "<<";
 const NUMBERS: [&str; 6] = ["-bytes", "-ops", "-interval", "-timeout", "-ttl", "-cost"];
 
 /// Leaves out settings without a value. An error is a line for the user.
-pub fn read(file: &Path) -> Result<Vec<(String, String)>, String> {
+pub(super) fn read(file: &Path) -> Result<Vec<(String, String)>, String> {
     let failed = |why: &dyn std::fmt::Display| {
         format!(
             "--config-file {file:?}: {why}; give a YAML file with a line such as `name: a` for each setting"

@@ -15,11 +15,11 @@ use crate::http::Listener;
 const MEMBERS_MAX: usize = 32;
 
 /// etcd's default for `--initial-cluster-token`, which any machine knows.
-pub const DEFAULT_TOKEN: &str = "etcd-cluster";
+pub(crate) const DEFAULT_TOKEN: &str = "etcd-cluster";
 
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "A cluster as in etcd")]
-pub struct Founding {
+pub(crate) struct Founding {
     /// The name of this member, in --initial-cluster and in the member list
     #[arg(long)]
     pub name: Option<String>,
@@ -74,7 +74,7 @@ pub struct Founding {
 }
 
 /// The first URL of each member, by its name. In this order, they get their ids.
-pub type Members = BTreeMap<String, Url>;
+pub(crate) type Members = BTreeMap<String, Url>;
 
 fn members(text: &str) -> Result<Members, String> {
     let mut members = Members::new();
@@ -103,7 +103,7 @@ impl Founding {
     }
 
     /// Checks before the first start that `--initial-cluster` describes this member as its other flags do.
-    pub fn check_own_entry(&self) -> Result<(), String> {
+    pub(crate) fn check_own_entry(&self) -> Result<(), String> {
         let Some(members) = &self.initial_cluster else { return Ok(()) };
         let own = match self.own_url(members) {
             // etcd puts the name into its default list.
@@ -134,7 +134,7 @@ impl Founding {
     }
 
     /// The URL that `members` has for this member.
-    pub fn own_url<'a>(&self, members: &'a Members) -> Result<&'a Url, String> {
+    pub(crate) fn own_url<'a>(&self, members: &'a Members) -> Result<&'a Url, String> {
         let name = self.name();
         members.get(name).ok_or_else(|| {
             format!("--initial-cluster lacks the --name {name:?}; add it, or correct the name")
@@ -142,7 +142,7 @@ impl Founding {
     }
 
     /// Returns the peer URLs of a single member, also if its other flags let no member join it.
-    pub fn single_urls(&self) -> impl Iterator<Item = Url> {
+    pub(crate) fn single_urls(&self) -> impl Iterator<Item = Url> {
         // etcd's default list describes no member with another name.
         let listed = self
             .initial_cluster
@@ -153,7 +153,7 @@ impl Founding {
     }
 
     /// Returns the entry of `--listen-peer-urls` for the member with this URL.
-    pub fn listened_url(&self, own: &Url) -> Option<&Url> {
+    pub(crate) fn listened_url(&self, own: &Url) -> Option<&Url> {
         let listed = &self.listen_peer_urls;
         let is_local = |url: &&Url| ["localhost", "127.0.0.1", "::1"].contains(&url.name());
         let is_own = |url: &&Url| url.host == own.host && url.port == own.port;
@@ -161,22 +161,22 @@ impl Founding {
     }
 
     /// All members, if there are several.
-    pub fn several(&self) -> Option<&Members> {
+    pub(crate) fn several(&self) -> Option<&Members> {
         self.initial_cluster.as_ref().filter(|members| members.len() > 1)
     }
 
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         self.name.as_deref().unwrap_or("default")
     }
 
-    pub fn is_new(&self) -> bool {
+    pub(crate) fn is_new(&self) -> bool {
         self.initial_cluster_state == "new"
     }
 
     /// Whether the peer port has TLS. `name`, `first`: the name and the URL of this member at its first start.
     ///
     /// The present flags decide. But a member keeps TLS as long as it is given the means for it.
-    pub fn has_peer_tls(&self, name: &str, first: &Url, listened: Option<&Url>) -> bool {
+    pub(crate) fn has_peer_tls(&self, name: &str, first: &Url, listened: Option<&Url>) -> bool {
         let listed = self.initial_cluster.as_ref().and_then(|members| members.get(name));
         let advertised = Vec::from_iter(self.advertised().flat_map(Url::parse));
         let present = Vec::from_iter(listed.into_iter().chain(&advertised).chain(listened));
@@ -191,12 +191,12 @@ impl Founding {
         }
     }
 
-    pub fn sets_timing(&self) -> bool {
+    pub(crate) fn sets_timing(&self) -> bool {
         self.heartbeat_interval.or(self.election_timeout).is_some()
     }
 
     /// The field `timing` of the cluster file, with etcd's default for each flag that is missing.
-    pub fn timing(&self) -> Timing {
+    pub(crate) fn timing(&self) -> Timing {
         let election_ms = self.election_timeout.unwrap_or(1_000);
         let wanted_ms = self.heartbeat_interval.unwrap_or(100);
         let heartbeat_ms = wanted_ms.clamp(election_ms.div_ceil(100), election_ms / 2);
@@ -206,7 +206,7 @@ impl Founding {
     }
 
     /// The files with which this member accepts others, and those with which it connects to them.
-    pub fn tls(&self, of_clients: &Tls) -> Result<[Tls; 2], String> {
+    pub(crate) fn tls(&self, of_clients: &Tls) -> Result<[Tls; 2], String> {
         let accepting = Tls {
             cert_file: self.peer_cert_file.clone(),
             key_file: self.peer_key_file.clone(),

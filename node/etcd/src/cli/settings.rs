@@ -12,7 +12,7 @@ const CONFIG_FILE: &str = "config-file";
 
 /// A command line of this program.
 #[derive(Debug)]
-pub struct Completed {
+pub(super) struct Completed {
     pub arguments: Vec<OsString>,
     /// Each flag that was not on the command line, with its source.
     pub added: Vec<(String, String)>,
@@ -30,7 +30,7 @@ struct Setting {
 }
 
 /// Returns one line about all settings that are refused, if there are any.
-pub fn complete(
+pub(super) fn complete(
     arguments: Vec<OsString>,
     variables: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Completed, String> {

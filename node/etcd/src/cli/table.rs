@@ -4,7 +4,7 @@
 
 /// What this program does with a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub(super) enum Kind {
     /// It has the same flag.
     Applied,
     /// It has the same flag, for which `--id`, `--cluster` and `--data` leave no use.
@@ -20,7 +20,7 @@ pub enum Kind {
 }
 
 /// In Go's flags, and in YAML 1.1.
-pub const OFF: &[&str] = &["false", "f", "0", "no", "n", "off"];
+pub(super) const OFF: &[&str] = &["false", "f", "0", "no", "n", "off"];
 
 /// The names of the flags; the first match counts. One that ends with a hyphen stands for all that start so.
 const SETTINGS: [(Kind, &str); 9] = [
@@ -59,7 +59,7 @@ const SETTINGS: [(Kind, &str); 9] = [
 ];
 
 /// `None` if etcd has no such setting.
-pub fn kind(name: &str) -> Option<Kind> {
+pub(super) fn kind(name: &str) -> Option<Kind> {
     let matches = |known: &str| known == name || known.ends_with('-') && name.starts_with(known);
     SETTINGS.into_iter().find(|(_, names)| names.split(' ').any(matches)).map(|(kind, _)| kind)
 }

@@ -35,7 +35,7 @@ struct Addresses {
     are_current: bool,
 }
 
-pub fn set_timing(dir: &Path, timing: Timing) -> io::Result<()> {
+pub(super) fn set_timing(dir: &Path, timing: Timing) -> io::Result<()> {
     let Timing { heartbeat_ms, election_ticks, retransmit_ms } = timing;
     let timing = json!({
         "heartbeat_ms": heartbeat_ms, "election_ticks": election_ticks, "retransmit_ms": retransmit_ms,
@@ -44,20 +44,20 @@ pub fn set_timing(dir: &Path, timing: Timing) -> io::Result<()> {
 }
 
 /// The name of the cluster, if the file lists only one node.
-pub fn name_of_single(dir: &Path) -> io::Result<Option<String>> {
+pub(super) fn name_of_single(dir: &Path) -> io::Result<Option<String>> {
     let fields = read(dir)?;
     let is_single = entries(&fields, "nodes").len() == 1 && entries(&fields, "joined").is_empty();
     Ok(fields.get("cluster").and_then(Value::as_str).filter(|_| is_single).map(String::from))
 }
 
 /// Sets the address of the only node.
-pub fn move_single(dir: &Path, address: &str) -> io::Result<()> {
+pub(super) fn move_single(dir: &Path, address: &str) -> io::Result<()> {
     edit(dir, |fields| drop(fields.insert("nodes".into(), json!([{"id": 1, "address": address}]))))
 }
 
 /// Keeps the names and addresses of the members in the file. The node and `kv` resolve its names again, and so
 /// find members that have moved, also when all founders have left.
-pub async fn keep_addresses(dir: PathBuf, front: Arc<Front>) {
+pub(crate) async fn keep_addresses(dir: PathBuf, front: Arc<Front>) {
     let mut written = Addresses::default();
     loop {
         sleep(PAUSE).await;

@@ -24,12 +24,12 @@ use crate::http::{Listener, Tls};
 use crate::sharing::{Arrival, Offer, Origin, Port, Shared, Sharing};
 use crate::start::Failure;
 
-pub const FILE: &str = "members.json";
+pub(super) const FILE: &str = "members.json";
 
 /// The flags of the first start, which identify the cluster and this member. The address and the scheme of the
 /// peer port follow the present flags.
 #[derive(Serialize, Deserialize)]
-pub struct Founder {
+pub(super) struct Founder {
     name: String,
     token: String,
     /// The founders.
@@ -43,7 +43,7 @@ pub struct Founder {
 }
 
 impl Founder {
-    pub fn of(founding: &Founding, members: &Members) -> Result<Founder, Failure> {
+    pub(super) fn of(founding: &Founding, members: &Members) -> Result<Founder, Failure> {
         let own = founding.own_url(members).map_err(Failure::arguments)?;
         if members.values().any(|url| url.has_tls != own.has_tls) {
             return Err(Failure::arguments(
@@ -60,7 +60,7 @@ impl Founder {
     }
 
     /// `None` for a node that has no peer URL.
-    pub fn read(dir: &Path) -> Result<Option<Founder>, Failure> {
+    pub(super) fn read(dir: &Path) -> Result<Option<Founder>, Failure> {
         let read = match fs::read(dir.join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             read => read.ok().and_then(|text| serde_json::from_slice::<Founder>(&text).ok()),
@@ -80,7 +80,7 @@ impl Founder {
 
     /// Returns the only member, if it has a peer URL at which others could reach it. Fails if its peer port does
     /// not work. The name in its URL may resolve later.
-    pub fn of_only(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
+    pub(super) fn of_only(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
         let Some(founder) = Founder::described_by(&plan.founding) else { return Ok(None) };
         let port = founder.port(plan, dir)?;
         for files in port.tls.iter().flatten() {
@@ -105,7 +105,7 @@ impl Founder {
 
     /// Gives a peer URL to a member that has run without one. A crash between the two files does no harm, because
     /// the next start repeats this. Fails if other members wait at that URL.
-    pub fn adopt(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
+    pub(super) fn adopt(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
         let Some(name) = cluster_file::name_of_single(dir).map_err(failed(dir))? else {
             return Ok(None);
         };
@@ -153,27 +153,27 @@ impl Founder {
         storage::put(&Disk, dir, FILE, &serde_json::to_vec_pretty(self)?)
     }
 
-    pub fn is_only(&self) -> bool {
+    pub(super) fn is_only(&self) -> bool {
         self.members.len() == 1
     }
 
-    pub fn id(&self) -> NodeId {
+    pub(super) fn id(&self) -> NodeId {
         let place =
             || 1 + self.members.keys().take_while(|name| **name != self.name).count() as u16;
         NodeId(self.added.as_ref().map_or_else(place, |(id, _)| *id))
     }
 
-    pub fn names(&self) -> Names {
+    pub(super) fn names(&self) -> Names {
         let founders = self.members.iter().map(|(name, url)| (name.clone(), url.to_string()));
         Names { own: Some(self.name.clone()), founders: founders.collect(), stays_alone: false }
     }
 
-    pub fn url(&self) -> &Url {
+    pub(super) fn url(&self) -> &Url {
         self.added.as_ref().map_or_else(|| &self.members[&self.name], |(_, url)| url)
     }
 
     /// Returns the port of this member. Its datagrams have the same address.
-    pub fn port(&self, plan: &Plan, dir: &Path) -> Result<Port, Failure> {
+    pub(super) fn port(&self, plan: &Plan, dir: &Path) -> Result<Port, Failure> {
         let port = self.unchecked_port(plan, dir)?;
         self.check_access(plan, &port).map(|()| port)
     }
@@ -224,7 +224,7 @@ impl Founder {
     }
 
     /// Waits for the secret, and takes the place that an invitation names. `None`: this member must draw it.
-    pub fn fetch(&mut self, sharing: &Sharing, is_new: bool) -> io::Result<Option<String>> {
+    pub(super) fn fetch(&mut self, sharing: &Sharing, is_new: bool) -> io::Result<Option<String>> {
         let others = self.members.iter().filter(|(name, _)| **name != self.name);
         let others = Vec::from_iter(others.map(|(name, url)| (name.clone(), url.clone())));
         let may_draw = self.id() == NodeId(1);
@@ -233,7 +233,7 @@ impl Founder {
     }
 
     /// As [`Founder::fetch`], from these members.
-    pub fn fetch_from(
+    pub(super) fn fetch_from(
         &mut self,
         sharing: &Sharing,
         others: &[(String, Url)],
@@ -253,7 +253,7 @@ impl Founder {
     }
 
     /// Writes all files. In a cluster that has served, the node gets no vote.
-    pub fn create(
+    pub(super) fn create(
         &self,
         dir: &Path,
         member: &Member,
@@ -276,7 +276,7 @@ impl Founder {
     }
 
     /// Whether all founders have had the secret. Added members of release 0.3 may lack the file.
-    pub fn has_formed(&self, dir: &Path) -> bool {
+    pub(super) fn has_formed(&self, dir: &Path) -> bool {
         self.added.is_some() || dir.join(FORMED).exists()
     }
 
@@ -314,12 +314,12 @@ impl Founder {
 }
 
 /// The host and the port of a URL, as a cluster file has them.
-pub fn address(url: &Url) -> String {
+pub(super) fn address(url: &Url) -> String {
     format!("{}:{}", url.host, url.port)
 }
 
 /// Returns the local address of the peer port of the member with this URL.
-pub fn bound_address(founding: &Founding, own: &Url) -> Result<SocketAddr, Failure> {
+pub(super) fn bound_address(founding: &Founding, own: &Url) -> Result<SocketAddr, Failure> {
     let url = founding.listened_url(own).unwrap_or(own);
     let addresses = Listener::resolve(url).map_err(|error| {
         Failure::machine(format!(
@@ -337,13 +337,13 @@ pub fn bound_address(founding: &Founding, own: &Url) -> Result<SocketAddr, Failu
 }
 
 /// Explains why [`Founder::of_only`] has returned none, if the flags have a peer URL.
-pub fn warn_of_unusable_url(founding: &Founding) {
+pub(super) fn warn_of_unusable_url(founding: &Founding) {
     if founding.only.is_some() {
         warn!("no member can join this one: its peer URL names no address, or has another --name");
     }
 }
 
 /// Whether other members could reach a member at this URL.
-pub fn names_address(url: &Url) -> bool {
+pub(super) fn names_address(url: &Url) -> bool {
     url.port > 0 && !["0.0.0.0", "::"].contains(&url.name())
 }

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
-pub use node::server::survivors::{Survivors, listed};
+pub(super) use node::server::survivors::{Survivors, listed};
 use quorate_client::config::Timing;
 use quorate_client::socket::Socket;
 use tracing::{info, warn};
@@ -17,7 +17,7 @@ const NAME_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Returns the members that send to `address`. `own`: the URL at which they know this member.
-pub fn listen(address: SocketAddr, own: &Url, timing: Timing) -> Result<Survivors, Failure> {
+pub(super) fn listen(address: SocketAddr, own: &Url, timing: Timing) -> Result<Survivors, Failure> {
     let failed = |error| Failure::machine(format!("{own}: {error}; check --listen-peer-urls"));
     let mut socket = Socket::bind(address).map_err(failed)?;
     let has_host_name = own.name().parse::<IpAddr>().is_err() && own.name() != "localhost";

@@ -26,7 +26,7 @@ const PREFIX_BYTES: usize = 5;
 const WINDOW_BYTES: u32 = 4 << 20;
 
 #[derive(Clone)]
-pub struct Connection {
+pub(super) struct Connection {
     url: Url,
     sender: SendRequest<Bytes>,
     timeout: Duration,
@@ -36,7 +36,7 @@ pub struct Connection {
 
 impl Connection {
     /// Connects, and authenticates the user if there is one.
-    pub async fn open(plan: &Plan) -> Result<Connection, Failure> {
+    pub(super) async fn open(plan: &Plan) -> Result<Connection, Failure> {
         let (url, timeout) = (plan.url().clone(), Duration::from_millis(plan.timeout_ms));
         let tls = tls::connector(plan).map_err(Failure::arguments)?;
         let user = plan.user.clone().or(std::env::var("ETCDCTL_USER").ok());
@@ -71,7 +71,7 @@ impl Connection {
 
     /// Calls a method, such as `KV/Range`. A failure of the connection has the code *unknown*, and a reply
     /// that is too large *resource exhausted*.
-    pub async fn call<T: Message + Default>(
+    pub(super) async fn call<T: Message + Default>(
         &self,
         method: &str,
         request: &impl Message,
@@ -82,7 +82,7 @@ impl Connection {
     }
 
     /// As [`Connection::call`], and passes each reply to `take`, until that returns false.
-    pub async fn stream<T: Message + Default>(
+    pub(super) async fn stream<T: Message + Default>(
         &self,
         method: &str,
         request: &impl Message,
@@ -133,7 +133,7 @@ impl Connection {
     }
 
     /// Returns the line for the user about a failed call.
-    pub fn failure(&self, status: &Status) -> Failure {
+    pub(super) fn failure(&self, status: &Status) -> Failure {
         failure(&self.url, status)
     }
 }

@@ -14,27 +14,27 @@ const KEYS: i64 = 32;
 const COUNTED_MAX: i64 = 1_024;
 
 /// The keys that are still to be read.
-pub struct Pages {
+pub(super) struct Pages {
     from: Vec<u8>,
     /// The ends of ranges, each within the one before. After the last one, there is no end.
     ends: Vec<Vec<u8>>,
 }
 
 impl Pages {
-    pub fn new() -> Pages {
+    pub(super) fn new() -> Pages {
         Pages { from: vec![0], ends: Vec::new() }
     }
 
     /// Returns the request for the next page. `revision`: zero for the first one. The member has that revision
     /// from then on, so it needs no leader.
-    pub fn request(&self, revision: i64) -> RangeRequest {
+    pub(super) fn request(&self, revision: i64) -> RangeRequest {
         let range_end = Bytes::from(self.ends.last().cloned().unwrap_or(vec![0]));
         let (key, serializable) = (self.from.clone().into(), revision > 0);
         RangeRequest { key, range_end, revision, serializable, limit: KEYS, ..Default::default() }
     }
 
     /// Takes the reply to the last request. Returns whether there is another page.
-    pub fn advance(&mut self, page: &RangeResponse) -> bool {
+    pub(super) fn advance(&mut self, page: &RangeResponse) -> bool {
         let Some(last) = page.kvs.last().filter(|_| page.more) else {
             return self.ends.pop().map(|end| self.from = end).is_some();
         };

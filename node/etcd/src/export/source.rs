@@ -19,19 +19,19 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(2
 /// The most attempts of one call. Their pauses last for 15 s, which covers several elections.
 const ATTEMPTS_MAX: u32 = 12;
 
-pub struct Source<'a> {
+pub(super) struct Source<'a> {
     plan: &'a Plan,
     /// The connection, and whether etcd has replied to any call. Before that, silence is a mistake of the user.
     state: RefCell<(Connection, bool)>,
 }
 
 impl Source<'_> {
-    pub async fn open(plan: &Plan) -> Result<Source<'_>, Failure> {
+    pub(super) async fn open(plan: &Plan) -> Result<Source<'_>, Failure> {
         Ok(Source { plan, state: RefCell::new((Connection::open(plan).await?, false)) })
     }
 
     /// Calls a method that only reads, such as `KV/Range`.
-    pub async fn read<T: Message + Default>(
+    pub(super) async fn read<T: Message + Default>(
         &self,
         method: &str,
         request: &impl Message,
@@ -68,12 +68,12 @@ impl Source<'_> {
         }
     }
 
-    pub fn connection(&self) -> Connection {
+    pub(super) fn connection(&self) -> Connection {
         self.state.borrow().0.clone()
     }
 
     /// Returns the line for the user about a failed call.
-    pub fn failure(&self, status: &Status) -> Failure {
+    pub(super) fn failure(&self, status: &Status) -> Failure {
         self.state.borrow().0.failure(status)
     }
 }

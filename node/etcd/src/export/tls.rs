@@ -9,7 +9,9 @@ use super::Plan;
 use crate::http::tls;
 
 /// Returns the connector and the name that etcd must prove; none for `http`. An error is a line for the user.
-pub fn connector(plan: &Plan) -> Result<Option<(TlsConnector, ServerName<'static>)>, String> {
+pub(super) fn connector(
+    plan: &Plan,
+) -> Result<Option<(TlsConnector, ServerName<'static>)>, String> {
     let url = plan.url();
     let cacert = match (url.has_tls, plan.cacert.as_deref()) {
         (true, Some(cacert)) => cacert,

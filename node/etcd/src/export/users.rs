@@ -10,7 +10,7 @@ use crate::snapshot::Snapshot;
 use crate::start::Failure;
 
 /// Returns the users as a backup has them; none if this client may not read them.
-pub async fn copy(etcd: &Source<'_>) -> Result<Option<Vec<u8>>, Failure> {
+pub(super) async fn copy(etcd: &Source<'_>) -> Result<Option<Vec<u8>>, Failure> {
     let has_any = async {
         let AuthUserListResponse { users, .. } = etcd.read("Auth/UserList", &Empty {}).await?;
         let AuthRolesResponse { roles, .. } = etcd.read("Auth/RoleList", &Empty {}).await?;
@@ -42,7 +42,7 @@ pub async fn copy(etcd: &Source<'_>) -> Result<Option<Vec<u8>>, Failure> {
 }
 
 /// The failure for a client that may not read the users.
-pub fn refusal() -> Failure {
+pub(super) fn refusal() -> Failure {
     Failure::machine(String::from(
         "this etcd has authentication on, but this user may not copy its users, so every client \
          could read and write all keys of the copy; give --user with the role root, or accept that \

@@ -22,12 +22,12 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The bytes in use.
 #[derive(Clone)]
-pub struct Budget(Arc<Shared>);
+pub(crate) struct Budget(Arc<Shared>);
 
 /// How much of a budget a use may fill. So large requests cannot lock out small ones, and no request can end a
 /// lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Share {
+pub(crate) enum Share {
     /// Three quarters.
     Large,
     Small,
@@ -46,43 +46,43 @@ struct Shared {
 }
 
 /// A part of the budget, until it is dropped.
-pub struct Reserved {
+pub(crate) struct Reserved {
     budget: Budget,
     size_bytes: usize,
 }
 
 /// The node waits for a client to send or to read, until this is dropped.
-pub struct Debt {
+pub(crate) struct Debt {
     budget: Budget,
     number: usize,
 }
 
 impl Share {
     /// The largest request or reply that counts as small.
-    pub const SMALL_BYTES_MAX: usize = 16 << 10;
+    pub(crate) const SMALL_BYTES_MAX: usize = 16 << 10;
 
-    pub fn of(size_bytes: usize) -> Share {
+    pub(crate) fn of(size_bytes: usize) -> Share {
         if size_bytes > Share::SMALL_BYTES_MAX { Share::Large } else { Share::Small }
     }
 }
 
 impl Budget {
-    pub fn new(limit_bytes: usize) -> Budget {
+    pub(crate) fn new(limit_bytes: usize) -> Budget {
         let (used_bytes, debts, searched) = Default::default();
         let started = Instant::now();
         Budget(Arc::new(Shared { limit_bytes, used_bytes, started, debts, searched }))
     }
 
-    pub fn limit_bytes(&self) -> usize {
+    pub(crate) fn limit_bytes(&self) -> usize {
         self.0.limit_bytes
     }
 
-    pub fn used_bytes(&self) -> usize {
+    pub(crate) fn used_bytes(&self) -> usize {
         self.0.used_bytes.load(Relaxed)
     }
 
     /// Whether the budget is not used up. If it is, closes the connections of clients that stall.
-    pub fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         let has_room = self.used_bytes() < self.limit_bytes();
         if !has_room {
             self.evict();
@@ -92,12 +92,12 @@ impl Budget {
 
     /// Whether a response that exceeds the whole budget still has its memory. If so, closes the connections of clients
     /// that stall.
-    pub fn is_overdrawn(&self) -> bool {
+    pub(crate) fn is_overdrawn(&self) -> bool {
         !self.has_room() && self.used_bytes() > 2 * self.limit_bytes()
     }
 
     /// Reserves memory that is about to be used. Fails if there is no room.
-    pub fn reserve(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
+    pub(crate) fn reserve(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
         let quarters = match share {
             Share::Large => 3,
             Share::Small => 4,
@@ -115,7 +115,7 @@ impl Budget {
     }
 
     /// As [`Budget::reserve`], but waits for the memory of clients that were just evicted.
-    pub async fn acquire(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
+    pub(crate) async fn acquire(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
         match self.reserve(size_bytes, share) {
             Err(_) if self.evict() => {
                 Box::pin(sleep(SEARCH_INTERVAL)).await;
@@ -126,13 +126,13 @@ impl Budget {
     }
 
     /// Counts memory that is in use already.
-    pub fn count(&self, size_bytes: usize) -> Reserved {
+    pub(crate) fn count(&self, size_bytes: usize) -> Reserved {
         self.0.used_bytes.fetch_add(size_bytes, Relaxed);
         Reserved { budget: self.clone(), size_bytes }
     }
 
     /// Starts to wait for a client. `eviction`: closes its connection.
-    pub fn debt(&self, eviction: &Arc<Notify>) -> Debt {
+    pub(crate) fn debt(&self, eviction: &Arc<Notify>) -> Debt {
         let due_ms = self.now_ms() + STALL_MS_MAX;
         let number = locked(&self.0.debts).insert((due_ms, eviction.clone()));
         Debt { budget: self.clone(), number }
@@ -160,12 +160,12 @@ impl Budget {
 
 impl Reserved {
     /// Takes over the memory of `other`, which is of the same budget.
-    pub fn merge(&mut self, mut other: Reserved) {
+    pub(crate) fn merge(&mut self, mut other: Reserved) {
         self.size_bytes += std::mem::take(&mut other.size_bytes);
     }
 
     /// Gives back all memory above `size_bytes`.
-    pub fn shrink_to(&mut self, size_bytes: usize) {
+    pub(crate) fn shrink_to(&mut self, size_bytes: usize) {
         let freed_bytes = self.size_bytes.saturating_sub(size_bytes);
         if freed_bytes > 0 {
             self.budget.0.used_bytes.fetch_sub(freed_bytes, Relaxed);
@@ -173,7 +173,7 @@ impl Reserved {
         }
     }
 
-    pub fn size_bytes(&self) -> usize {
+    pub(crate) fn size_bytes(&self) -> usize {
         self.size_bytes
     }
 }
@@ -186,7 +186,7 @@ impl Drop for Reserved {
 
 impl Debt {
     /// Gives the client more time for the bytes that it has moved. A trickle does not keep it from being overdue.
-    pub fn advance(&self, moved_bytes: usize) {
+    pub(crate) fn advance(&self, moved_bytes: usize) {
         let latest_ms = self.budget.now_ms() + STALL_MS_MAX;
         if let Some((due_ms, _)) = locked(&self.budget.0.debts).get_mut(self.number) {
             *due_ms = latest_ms.min(*due_ms + moved_bytes as u64 / BYTES_PER_MS_MIN);

@@ -22,7 +22,7 @@ const TICK: Duration = Duration::from_millis(100);
 
 /// Whether streams may continue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Condition {
+pub(crate) enum Condition {
     Serving,
     /// The log of the node does not follow that of a leader, so its state may be old.
     CutOff,

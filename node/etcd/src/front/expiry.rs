@@ -40,7 +40,7 @@ const QUEUE_WAIT_MAX: Duration = Duration::from_secs(60);
 const QUEUE_QUERY: TimerQuery = TimerQuery { lease: LeaseId::NONE, renewed_at: Index::ZERO };
 
 /// The timers of the leases, and the time up to which they have counted.
-pub struct Expiry(Mutex<(Timers, Instant)>);
+pub(super) struct Expiry(Mutex<(Timers, Instant)>);
 
 impl Expiry {
     pub(super) fn new() -> Expiry {
@@ -58,7 +58,7 @@ impl Expiry {
 impl Front {
     /// Returns the time that a lease has left after the renewal in `query`. The first node that has counted it
     /// ends the lease, and this one may have started late.
-    pub async fn time_left(&self, query: TimerQuery) -> Duration {
+    pub(crate) async fn time_left(&self, query: TimerQuery) -> Duration {
         let asked = Instant::now();
         let of_others = self.ask_prompt_timers(query).await.into_iter().min();
         let own = self.with_timers(|timers, _, _| timers.left_ms(query.lease)).flatten();

@@ -24,7 +24,7 @@ use crate::error::{Error, Result};
 const EXPIRY: u64 = 1 << 61;
 
 /// The work that waits for the task.
-pub struct Leases {
+pub(super) struct Leases {
     renewals: Mutex<Renewals>,
     orders: Mutex<Vec<Order>>,
     news: Notify,
@@ -49,7 +49,7 @@ struct Task {
 
 impl Front {
     /// Renews a lease. The `count` of the receipt has its seconds, or zero if it does not exist.
-    pub async fn renew(&self, lease: LeaseId) -> Result<Receipt> {
+    pub(crate) async fn renew(&self, lease: LeaseId) -> Result<Receipt> {
         if !self.has_caught_up.load(Ordering::Acquire) {
             // A node whose disk is being replaced does not know its cluster, which the task needs.
             return Ok(Box::pin(self.propose(&Operation::Renew(lease))).await?.0);
@@ -67,32 +67,32 @@ impl Front {
 
 impl Leases {
     /// `timeout`: the time for which a request is repeated.
-    pub fn new(timeout: Duration) -> Leases {
+    pub(super) fn new(timeout: Duration) -> Leases {
         let renewals = Mutex::new(Renewals::new(timeout));
         Leases { renewals, orders: Mutex::default(), news: Notify::new() }
     }
 
     /// Renews a lease. The front must have caught up.
-    pub async fn renew(&self, lease: LeaseId, reserved: Reserved) -> Result<Receipt> {
+    pub(super) async fn renew(&self, lease: LeaseId, reserved: Reserved) -> Result<Receipt> {
         let renewed = locked(&self.renewals).add(lease, reserved, Instant::now());
         self.news.notify_one();
         renewed.await.unwrap_or(Err(Error::Stopped))
     }
 
     /// Proposes an expiry, and waits until it has run or failed. The front must have caught up.
-    pub async fn expire(&self, expiry: &Operation<'_>) {
+    pub(super) async fn expire(&self, expiry: &Operation<'_>) {
         let (end, ended) = oneshot::channel();
         self.order(Order::Expire(encoded(expiry, None), end));
         let _ = ended.await;
     }
 
     /// Notes the address at which the node has found a member.
-    pub fn locate(&self, node: NodeId, address: SocketAddr) {
+    pub(super) fn locate(&self, node: NodeId, address: SocketAddr) {
         self.order(Order::Locate(node, address));
     }
 
     /// For how long the oldest renewal without a result has waited.
-    pub fn longest_wait(&self) -> Option<Duration> {
+    pub(super) fn longest_wait(&self) -> Option<Duration> {
         locked(&self.renewals).oldest_arrival().map(|arrived| arrived.elapsed())
     }
 
@@ -102,7 +102,7 @@ impl Leases {
     }
 }
 
-pub fn start(front: Arc<Front>, mut proposer: Proposer) -> io::Result<()> {
+pub(super) fn start(front: Arc<Front>, mut proposer: Proposer) -> io::Result<()> {
     let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
     let task = Task {
         front,

@@ -23,11 +23,11 @@ const STEP_BYTES_MIN: u64 = 256 << 10;
 
 /// Holds the latest posted state until the front takes it. The history is in the state, so no change is missed.
 #[derive(Clone)]
-pub struct Mailbox(Arc<Shared>);
+pub(crate) struct Mailbox(Arc<Shared>);
 
 /// What the front must learn at once when the node applies entries.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Need {
+pub(super) enum Need {
     #[default]
     Nothing,
     /// Their number.
@@ -69,13 +69,13 @@ struct Mark {
 }
 
 impl Mailbox {
-    pub fn new(wake_node: impl Fn() + Send + Sync + 'static) -> Mailbox {
+    pub(crate) fn new(wake_node: impl Fn() + Send + Sync + 'static) -> Mailbox {
         let (slot, news) = Default::default();
         Mailbox(Arc::new(Shared { slot, news, wake_node: Box::new(wake_node) }))
     }
 
     /// Records a turn of the node, and posts its state if that is due.
-    pub fn post(&self, observed: &Observed<'_>) {
+    pub(crate) fn post(&self, observed: &Observed<'_>) {
         let &Observed { applied, leader, health, round, cluster_id, .. } = observed;
         let history_bytes_max = observed.store().view().map_or(0, |view| view.history_bytes().1);
         let standing = (

@@ -36,7 +36,7 @@ const ROSTER_INTERVAL: Duration = Duration::from_millis(100);
 
 type Urls = BTreeMap<u16, Vec<String>>;
 
-pub struct Members {
+pub(crate) struct Members {
     cluster: Cluster,
     node: NodeId,
     data: PathBuf,
@@ -53,7 +53,7 @@ pub struct Members {
 
 /// What etcd's flags say about the members.
 #[derive(Default)]
-pub struct Names {
+pub(crate) struct Names {
     pub own: Option<String>,
     /// The names and the peer URLs of the founders, from id 1 on.
     pub founders: Vec<(String, String)>,
@@ -75,7 +75,7 @@ struct Known {
 
 /// The requests for the status of another member.
 #[derive(Clone)]
-pub struct Probes {
+pub(crate) struct Probes {
     pub round_trips: Histogram,
     pub failures: u64,
 }
@@ -88,7 +88,7 @@ impl Known {
 
 impl Members {
     /// `data`: the directory of `node`. `urls`: where that serves clients.
-    pub fn new(
+    pub(crate) fn new(
         cluster: &Cluster,
         node: NodeId,
         data: &Path,
@@ -113,11 +113,11 @@ impl Members {
         }
     }
 
-    pub fn named(self, names: Names, version: &str) -> Members {
+    pub(crate) fn named(self, names: Names, version: &str) -> Members {
         Members { names, version: version.to_owned(), ..self }
     }
 
-    pub fn name(&self, node: NodeId, state: &State) -> String {
+    pub(crate) fn name(&self, node: NodeId, state: &State) -> String {
         let of_flags = || self.founder(node).map(|(name, _)| name.clone());
         let own = || self.names.own.clone().filter(|_| node == self.node);
         let name = state.seat(node).map_or_else(|| of_flags().or_else(own), |seat| seat.name);
@@ -125,7 +125,7 @@ impl Members {
     }
 
     /// `listed`: the address in the roster.
-    pub fn peer_urls(
+    pub(crate) fn peer_urls(
         &self,
         node: NodeId,
         listed: Option<SocketAddr>,
@@ -139,21 +139,21 @@ impl Members {
     }
 
     /// Returns what a roster lists for a member at `address`: nothing, if all cluster files have that.
-    pub fn listed_address(&self, node: NodeId, address: SocketAddr) -> Option<SocketAddr> {
+    pub(crate) fn listed_address(&self, node: NodeId, address: SocketAddr) -> Option<SocketAddr> {
         let is_in_files = self.cluster.is_founder(node) && self.address(node) == Some(address);
         (!is_in_files).then_some(address)
     }
 
-    pub fn cluster(&self) -> &Cluster {
+    pub(crate) fn cluster(&self) -> &Cluster {
         &self.cluster
     }
 
     /// [`Members::version`] without its last number.
-    pub fn minor_version(&self) -> &str {
+    pub(crate) fn minor_version(&self) -> &str {
         self.version.rsplit_once('.').map_or("", |(minor, _)| minor)
     }
 
-    pub fn stays_alone(&self) -> bool {
+    pub(crate) fn stays_alone(&self) -> bool {
         self.names.stays_alone
     }
 
@@ -162,16 +162,16 @@ impl Members {
     }
 
     /// The last known URLs at which a member serves clients.
-    pub fn urls(&self, node: NodeId) -> Vec<String> {
+    pub(crate) fn urls(&self, node: NodeId) -> Vec<String> {
         locked(&self.known).urls.get(&node.0).cloned().unwrap_or_default()
     }
 
     /// The address of a member's datagrams, according to the cluster file.
-    pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
+    pub(crate) fn address(&self, node: NodeId) -> Option<SocketAddr> {
         self.cluster.node(node).ok().map(|node| node.address)
     }
 
-    pub fn probes(&self) -> BTreeMap<NodeId, Probes> {
+    pub(crate) fn probes(&self) -> BTreeMap<NodeId, Probes> {
         locked(&self.known).probes.clone()
     }
 
@@ -254,7 +254,7 @@ impl Members {
 
 impl Front {
     /// Waits briefly for the URLs of members that run, but have only just joined.
-    pub async fn await_new_members(&self, roster: &Roster) {
+    pub(crate) async fn await_new_members(&self, roster: &Roster) {
         let is_new = |node: NodeId| {
             self.members.urls(node).is_empty()
                 && self.mailbox.round_trip(node).is_some()

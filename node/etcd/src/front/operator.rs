@@ -34,7 +34,7 @@ const TOO_FEW: Error = Error::unmet("re-configuration failed due to not enough s
 impl Front {
     /// Changes the members with `edit`, until that leaves them as they are. Returns them. `edit` also gets a state
     /// that is at least as recent.
-    pub async fn change_members(
+    pub(crate) async fn change_members(
         &self,
         edit: impl Fn(&mut Vec<Member>, &State) -> Result<()>,
     ) -> Result<Vec<Member>> {
@@ -76,7 +76,7 @@ impl Front {
     }
 
     /// Lets this node hand its leadership over.
-    pub async fn hand_over(&self, to: NodeId) -> Result<()> {
+    pub(crate) async fn hand_over(&self, to: NodeId) -> Result<()> {
         let deadline = Instant::now() + self.timeout;
         while self.state().leader != Some(to) {
             if Instant::now() > deadline {

@@ -34,7 +34,7 @@ const QUEUE_EIGHTHS: u64 = 5;
 
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-pub enum Order {
+pub(super) enum Order {
     Request(Request, Caller),
     /// Asks a node, which may run at this address, and waits that long.
     Ask(NodeId, Option<SocketAddr>, Question, Duration, oneshot::Sender<Done>),
@@ -44,7 +44,7 @@ pub enum Order {
     Stop,
 }
 
-pub enum Request {
+pub(super) enum Request {
     /// An encoded operation.
     Operation(Vec<u8>, Sender),
     /// An encoded operation on a lease. Its client counts from the reply, so that does not wait for this node.
@@ -59,7 +59,7 @@ pub enum Request {
 
 /// For whom a write runs.
 #[derive(Clone, Copy)]
-pub enum Sender {
+pub(crate) enum Sender {
     /// Under overload, each connection gets an equal share. `deadline`: when the client gives up, if it has said so.
     Client { connection: u64, deadline: Option<Instant> },
     /// As [`Sender::Client`], but the caller learns whether the write has run, however long that takes. If it has not,
@@ -69,7 +69,7 @@ pub enum Sender {
     Cleanup,
 }
 
-pub struct Caller {
+pub(super) struct Caller {
     pub reply: oneshot::Sender<Result<(Receipt, Arc<State>)>>,
     /// The request takes memory even if its client has left.
     pub _reserved: Reserved,
@@ -118,7 +118,7 @@ type Reads = Vec<(Caller, Instant)>;
 /// Callers by the entries that they wait for, with the end of their patience.
 type Waiting = BTreeMap<(Index, u64), (Caller, Receipt, Instant)>;
 
-pub fn start(
+pub(super) fn start(
     front: Arc<Front>,
     mut proposer: Proposer,
     orders: mpsc::UnboundedReceiver<Order>,

@@ -21,7 +21,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 impl Front {
     /// Makes the edits that `edits` returns for a state, if the registry is still as it was then; otherwise tries
     /// again. Returns a state with them, unless this node lags.
-    pub async fn register(
+    pub(crate) async fn register(
         &self,
         edits: impl Fn(&State) -> Result<Vec<Edit>>,
     ) -> Result<Arc<State>> {

@@ -21,11 +21,11 @@ use crate::error::{Error, Result};
 const IN_FLIGHT_MAX: usize = 4_096;
 
 /// The result of a renewal, for all its requests.
-pub type Renewed = Shared<oneshot::Receiver<Result<Receipt>>>;
+pub(super) type Renewed = Shared<oneshot::Receiver<Result<Receipt>>>;
 
 /// Invariant: `ready` has the numbers in `waiting` whose lease is not in `in_flight`.
 #[derive(Default)]
-pub struct Renewals {
+pub(super) struct Renewals {
     /// The renewals without a result, by their numbers, which ascend with the time of arrival.
     unfinished: BTreeMap<u64, Renewal>,
     /// The renewals that were not proposed yet.
@@ -51,12 +51,12 @@ struct Renewal {
 }
 
 impl Renewals {
-    pub fn new(timeout: Duration) -> Renewals {
+    pub(super) fn new(timeout: Duration) -> Renewals {
         Renewals { timeout, ..Renewals::default() }
     }
 
     /// Adds a request. Drops `reserved` if the request shares an earlier renewal.
-    pub fn add(&mut self, lease: LeaseId, reserved: Reserved, now: Instant) -> Renewed {
+    pub(super) fn add(&mut self, lease: LeaseId, reserved: Reserved, now: Instant) -> Renewed {
         if let Some((_, renewed)) = self.waiting.get(&lease) {
             return renewed.clone();
         }
@@ -74,7 +74,7 @@ impl Renewals {
     }
 
     /// Returns the number and the lease of the next renewal to propose, oldest first.
-    pub fn next_proposal(&mut self) -> Option<(u64, LeaseId)> {
+    pub(super) fn next_proposal(&mut self) -> Option<(u64, LeaseId)> {
         let number = self.repeated.pop_front().or_else(|| self.take_ready())?;
         let lease = self.unfinished[&number].lease;
         self.in_flight.insert(lease, self.receipts);
@@ -83,7 +83,7 @@ impl Renewals {
 
     /// Takes the result of a proposal. One that has failed while others succeeded has waited behind those, and
     /// is repeated.
-    pub fn finish(&mut self, number: u64, result: Result<Receipt>, now: Instant) {
+    pub(super) fn finish(&mut self, number: u64, result: Result<Receipt>, now: Instant) {
         let lease = self.unfinished[&number].lease;
         match &result {
             Ok(_) => self.receipts += 1,
@@ -105,7 +105,7 @@ impl Renewals {
     }
 
     /// When the oldest request without a result has arrived.
-    pub fn oldest_arrival(&self) -> Option<Instant> {
+    pub(super) fn oldest_arrival(&self) -> Option<Instant> {
         self.unfinished.values().next().map(|renewal| renewal.arrived)
     }
 

@@ -16,7 +16,7 @@ use crate::users::Edit;
 const PREFIX: &[u8] = b"members/";
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Seat {
+pub(crate) struct Seat {
     /// None until the member has started with one.
     pub name: Option<String>,
     pub peer_urls: Vec<String>,
@@ -28,29 +28,29 @@ pub struct Seat {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Standing {
+pub(crate) enum Standing {
     Learner,
     Voter,
 }
 
 impl Seat {
-    pub fn set(&self, node: NodeId) -> Edit {
+    pub(crate) fn set(&self, node: NodeId) -> Edit {
         (name(node), Some(serde_json::json!(self).to_string().into()))
     }
 }
 
 impl State {
-    pub fn seat(&self, node: NodeId) -> Option<Seat> {
+    pub(crate) fn seat(&self, node: NodeId) -> Option<Seat> {
         serde_json::from_slice(self.store.view()?.registry().get(&name(node))?).ok()
     }
 
     /// The id by which clients know a member. It is never used again, so a late removal misses a later member.
-    pub fn member_id(&self, node: NodeId) -> u64 {
+    pub(crate) fn member_id(&self, node: NodeId) -> u64 {
         member_id(node, self.seat(node).map_or(0, |seat| seat.life))
     }
 
     /// All seats, by their ids.
-    pub fn seats(&self) -> impl Iterator<Item = (NodeId, Seat)> {
+    pub(crate) fn seats(&self) -> impl Iterator<Item = (NodeId, Seat)> {
         let items =
             self.store.view().into_iter().flat_map(|it| it.registry().starting_with(PREFIX));
         items.filter_map(|(name, value)| {
@@ -59,19 +59,19 @@ impl State {
         })
     }
 
-    pub fn awaited_seats(&self) -> impl Iterator<Item = (NodeId, Seat)> {
+    pub(crate) fn awaited_seats(&self) -> impl Iterator<Item = (NodeId, Seat)> {
         self.seats().filter(|(_, seat)| seat.awaited.is_some())
     }
 }
 
 /// Returns the host and the port of a peer URL. Clusters that etcd's flags have not formed list theirs as `udp`.
-pub fn endpoint(url: &str) -> Option<(String, u16)> {
+pub(crate) fn endpoint(url: &str) -> Option<(String, u16)> {
     let url = Url::parse(&url.replacen("udp://", "http://", 1)).ok().filter(|url| url.port > 0)?;
     Some((url.name().to_lowercase(), url.port))
 }
 
 /// Returns the address of the first URL; that of IPv4, if it has both.
-pub async fn resolve(urls: &[String]) -> Option<SocketAddr> {
+pub(crate) async fn resolve(urls: &[String]) -> Option<SocketAddr> {
     let addresses = tokio::net::lookup_host(endpoint(urls.first()?)?).await.ok()?;
     addresses.min_by_key(SocketAddr::is_ipv6)
 }
@@ -80,11 +80,11 @@ fn name(node: NodeId) -> Vec<u8> {
     [PREFIX, format!("{:05}", node.0).as_bytes()].concat()
 }
 
-pub fn member_id(node: NodeId, life: u32) -> u64 {
+pub(crate) fn member_id(node: NodeId, life: u32) -> u64 {
     u64::from(life) << 16 | u64::from(node.0)
 }
 
 /// The node of a [member's id](State::member_id).
-pub fn node_of(id: u64) -> NodeId {
+pub(crate) fn node_of(id: u64) -> NodeId {
     NodeId(id as u16)
 }

@@ -11,11 +11,11 @@ use crate::error::{Error, Result};
 use crate::users::Users;
 
 /// The start of the names of the items for raised alarms. The id of a member follows.
-pub const ALARMS: &[u8] = b"alarms/";
+pub(crate) const ALARMS: &[u8] = b"alarms/";
 
 /// Keeping one for long keeps all values that were replaced since, so no stream holds one while it waits.
 #[derive(Default)]
-pub struct State {
+pub(crate) struct State {
     pub store: Store,
     pub applied: Index,
     pub leader: Option<NodeId>,
@@ -55,45 +55,45 @@ impl State {
         }
     }
 
-    pub fn votes(&self, node: NodeId) -> bool {
+    pub(crate) fn votes(&self, node: NodeId) -> bool {
         let mut members = self.roster.iter().flat_map(|roster| roster.members.list());
         members.any(|member| member.node == node && member.votes)
     }
 
     /// Panics at level 1: see [`Front::local`](super::Front::local).
-    pub fn view(&self) -> View<'_> {
+    pub(crate) fn view(&self) -> View<'_> {
         self.store.view().expect("calls wait for level 2, from which there is no way back")
     }
 
     /// Why this node gets no entries, if it does not.
-    pub fn standstill(&self) -> Option<Error> {
+    pub(crate) fn standstill(&self) -> Option<Error> {
         self.is_removed.then_some(Error::Removed).or(self.is_withdrawn.then_some(Error::Withdrawn))
     }
 
     /// Fails if clients must not see the keys.
-    pub fn check_restored(&self) -> Result<()> {
+    pub(crate) fn check_restored(&self) -> Result<()> {
         if self.is_restoring { Err(Error::RESTORING) } else { Ok(()) }
     }
 
     /// The users, if authentication is on.
-    pub fn enabled_users(&self) -> Option<Users<'_>> {
+    pub(crate) fn enabled_users(&self) -> Option<Users<'_>> {
         Some(Users(self.store.view()?.registry())).filter(|users| users.are_enabled())
     }
 
     /// The version of the registry; zero below level 3.
-    pub fn registry_version(&self) -> u64 {
+    pub(crate) fn registry_version(&self) -> u64 {
         self.store.view().map_or(0, |view| view.registry().version())
     }
 
     /// The ids for which clients have raised the alarm NOSPACE.
-    pub fn alarms(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn alarms(&self) -> impl Iterator<Item = u64> {
         let registry = self.store.view().map(|view| view.registry()).filter(|it| it.version() > 0);
         let items = registry.into_iter().flat_map(|registry| registry.starting_with(ALARMS));
         items.filter_map(|(name, _)| str::from_utf8(&name[ALARMS.len()..]).ok()?.parse().ok())
     }
 
     /// The revision; zero at level 1.
-    pub fn revision(&self) -> Revision {
+    pub(crate) fn revision(&self) -> Revision {
         self.store.view().map_or(0, |view| view.revision())
     }
 

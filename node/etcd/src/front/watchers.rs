@@ -18,10 +18,10 @@ const WATCHES_MAX: usize = 100_000;
 const WATCH_BYTES: usize = 512;
 
 #[derive(Clone)]
-pub struct Watchers(Arc<Mutex<Registry>>);
+pub(crate) struct Watchers(Arc<Mutex<Registry>>);
 
 /// The watches of one stream. Dropping it removes them.
-pub struct Subscription {
+pub(crate) struct Subscription {
     watchers: Watchers,
     stream: u64,
     wake: Arc<Notify>,
@@ -69,12 +69,12 @@ impl Watchers {
     }
 
     /// Returns the numbers of watches and of their streams.
-    pub fn counts(&self) -> (usize, usize) {
+    pub(crate) fn counts(&self) -> (usize, usize) {
         let registry = locked(&self.0);
         (registry.watch_count, registry.streams.len())
     }
 
-    pub fn subscribe(&self) -> Subscription {
+    pub(crate) fn subscribe(&self) -> Subscription {
         let (mut registry, wake) = (locked(&self.0), Arc::<Notify>::default());
         registry.last_stream += 1;
         let stream = registry.last_stream;
@@ -142,7 +142,7 @@ impl Watchers {
 
 impl Subscription {
     /// Adds a watch. It learns only of changes after the state that [`Subscription::take`] returns next.
-    pub fn add(&mut self, id: i64, span: Span<'_>) -> Result<()> {
+    pub(crate) fn add(&mut self, id: i64, span: Span<'_>) -> Result<()> {
         let (mut registry, prefix) = (locked(&self.watchers.0), Arc::<[u8]>::from(prefix(span)));
         let size_bytes = registry.size_bytes + size_bytes(span);
         if registry.watch_count == WATCHES_MAX || size_bytes > registry.size_bytes_max {
@@ -157,7 +157,7 @@ impl Subscription {
         Ok(())
     }
 
-    pub fn remove(&mut self, id: i64) {
+    pub(crate) fn remove(&mut self, id: i64) {
         if let Some(prefix) = self.prefixes.remove(&id) {
             locked(&self.watchers.0).remove((self.stream, id), &prefix);
         }
@@ -165,7 +165,7 @@ impl Subscription {
 
     /// Returns the latest state. Passes each watch that was concerned since the last call to `concerned`,
     /// with the first such revision.
-    pub fn take(&self, mut concerned: impl FnMut(i64, Revision)) -> Arc<State> {
+    pub(crate) fn take(&self, mut concerned: impl FnMut(i64, Revision)) -> Arc<State> {
         let mut registry = locked(&self.watchers.0);
         let inbox = registry.streams.get_mut(&self.stream).expect("only a drop removes it");
         inbox.concerned.drain().for_each(|(id, revision)| concerned(id, revision));
@@ -173,7 +173,7 @@ impl Subscription {
     }
 
     /// Waits until a watch may be concerned.
-    pub async fn concerned(&self) {
+    pub(crate) async fn concerned(&self) {
         self.wake.notified().await;
     }
 }

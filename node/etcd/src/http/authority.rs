@@ -25,7 +25,7 @@ const AUTHORITY: usize = 1;
 const NAMES: [&[u8]; 2] = [b":authority", b"\xb8\x3b\x53\x39\xec\x32\x7d\x7f"];
 
 /// A connection whose requests have a valid authority.
-pub struct Lenient<S> {
+pub(super) struct Lenient<S> {
     stream: S,
     frames: Frames,
 }
@@ -79,7 +79,7 @@ struct Text {
 }
 
 impl<S> Lenient<S> {
-    pub fn new(stream: S) -> Lenient<S> {
+    pub(super) fn new(stream: S) -> Lenient<S> {
         Lenient { stream, frames: Frames { part: Part::Preface(0), field: Field::Start } }
     }
 }

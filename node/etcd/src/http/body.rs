@@ -17,13 +17,13 @@ const FRAME_EXTRA_BYTES: usize = 1 << 10;
 
 /// The way of a response to its client.
 #[derive(Clone)]
-pub struct Outlet {
+pub(super) struct Outlet {
     pub budget: Budget,
     pub connection: Arc<Connection>,
 }
 
 /// A large response, which is encoded as its client reads it.
-pub struct Frames {
+pub(super) struct Frames {
     outlet: Outlet,
     pieces: Pieces,
     reserved: Reserved,
@@ -45,7 +45,7 @@ impl AsRef<[u8]> for Counted {
 }
 
 impl Outlet {
-    pub fn counted(&self, bytes: Vec<u8>) -> Bytes {
+    pub(super) fn counted(&self, bytes: Vec<u8>) -> Bytes {
         let reserved = self.budget.count(FRAME_EXTRA_BYTES + bytes.capacity());
         Bytes::from_owner(Counted {
             bytes,
@@ -54,7 +54,7 @@ impl Outlet {
     }
 
     /// Counts `message`, of `size_bytes` as protobuf, and returns the frames of the pieces that `encode` makes.
-    pub fn frames<T: Outgoing>(
+    pub(super) fn frames<T: Outgoing>(
         &self,
         message: T,
         size_bytes: usize,

@@ -31,11 +31,11 @@ use crate::error::{Error, Result};
 use crate::front::{CALL_BYTES, Condition, Front, Sender, Share};
 
 /// A request of `etcd.proto`.
-pub trait Incoming: prost::Message + Default + DeserializeOwned + 'static {}
+pub(super) trait Incoming: prost::Message + Default + DeserializeOwned + 'static {}
 
 impl<T: prost::Message + Default + DeserializeOwned + 'static> Incoming for T {}
 
-pub struct Call {
+pub(super) struct Call {
     pub front: Arc<Front>,
     pub request: Request,
     pub encoding: Encoding,
@@ -45,7 +45,7 @@ pub struct Call {
 
 impl Call {
     /// Serves a method with one request and one response.
-    pub fn unary<
+    pub(super) fn unary<
         In: Incoming,
         Out: Outgoing,
         Served: Future<Output = Result<Out>> + Send + 'static,
@@ -94,7 +94,7 @@ impl Call {
     }
 
     /// As [`Call::unary`], for a method that may wait forever. It counts and ends as a stream does.
-    pub fn waiting<
+    pub(super) fn waiting<
         In: Incoming,
         Out: Outgoing,
         Served: Future<Output = Result<Out>> + Send + 'static,
@@ -114,7 +114,7 @@ impl Call {
     }
 
     /// Serves a method with streams of requests and responses.
-    pub fn streaming<In: Incoming, Out: Outgoing>(
+    pub(super) fn streaming<In: Incoming, Out: Outgoing>(
         self,
         method: fn(Client, Messages<In>) -> Messages<Out>,
     ) -> BoxFuture<'static, Response> {
@@ -215,7 +215,7 @@ impl Call {
     }
 }
 
-pub fn failure(error: Error, encoding: Encoding) -> Response {
+pub(super) fn failure(error: Error, encoding: Encoding) -> Response {
     match encoding {
         Encoding::Grpc => grpc::failure(error),
         Encoding::Json => json::failure(&error),

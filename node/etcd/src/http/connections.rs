@@ -19,7 +19,7 @@ const IDLE_MS_MIN: u64 = 1_000;
 const WAIT: Duration = Duration::from_millis(100);
 const ATTEMPTS: usize = 4;
 
-pub struct Connections {
+pub(crate) struct Connections {
     pub count_max: usize,
     room: Arc<Semaphore>,
     started: Instant,
@@ -28,7 +28,7 @@ pub struct Connections {
 }
 
 /// What the calls of one connection share.
-pub struct Connection {
+pub(super) struct Connection {
     /// Distinguishes it from all others, from 1 on.
     pub number: u64,
     /// Closes the connection.
@@ -44,7 +44,7 @@ pub struct Connection {
 }
 
 /// The place of a connection, until it is dropped.
-pub struct Place {
+pub(super) struct Place {
     pub connection: Arc<Connection>,
     all: Arc<Connections>,
     number: u64,
@@ -52,10 +52,10 @@ pub struct Place {
 }
 
 /// Keeps a connection from making way, until it is dropped.
-pub struct InUse(Arc<Connection>);
+pub(super) struct InUse(Arc<Connection>);
 
 impl Connections {
-    pub fn new(count_max: usize) -> Arc<Connections> {
+    pub(crate) fn new(count_max: usize) -> Arc<Connections> {
         let (room, (open, count)) = (Semaphore::new(count_max).into(), Default::default());
         Arc::new(Connections { count_max, room, started: Instant::now(), open, count })
     }
@@ -113,7 +113,7 @@ impl Connections {
 
 impl Connection {
     /// Marks the connection as in use. A request that has not arrived in full is no use.
-    pub fn in_use(self: &Arc<Self>) -> InUse {
+    pub(super) fn in_use(self: &Arc<Self>) -> InUse {
         self.calls.fetch_add(1, Relaxed);
         InUse(self.clone())
     }

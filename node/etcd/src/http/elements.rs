@@ -18,7 +18,7 @@ const ELEMENTS_MAX: usize = 256;
 
 /// Returns the memory that the lists of an encoded request of type `T` will take. Fails if one is too long.
 /// `steps_max`: the limit for the lists of a transaction.
-pub fn size_bytes<T: 'static>(encoded: &[u8], steps_max: usize) -> Result<usize> {
+pub(super) fn size_bytes<T: 'static>(encoded: &[u8], steps_max: usize) -> Result<usize> {
     let kind = TypeId::of::<T>();
     if kind == TypeId::of::<TxnRequest>() {
         return Ok(STEP_BYTES * count_steps(encoded, steps_max, 0)?);

@@ -26,23 +26,23 @@ use crate::front::{Reserved, Share};
 const PREFIX_BYTES: usize = 5;
 
 /// Returns the first header with this name in lower case. A call has so few that hashing the name would take longer.
-pub fn metadata<'a>(request: &'a Request, name: &str) -> Option<&'a HeaderValue> {
+pub(super) fn metadata<'a>(request: &'a Request, name: &str) -> Option<&'a HeaderValue> {
     request.headers().iter().find(|(found, _)| found.as_str() == name).map(|(_, value)| value)
 }
 
-pub fn is_grpc(request: &Request) -> bool {
+pub(super) fn is_grpc(request: &Request) -> bool {
     request
         .headers()
         .get(header::CONTENT_TYPE)
         .is_some_and(|it| it.as_bytes().starts_with(b"application/grpc"))
 }
 
-pub fn is_compressed(request: &Request) -> bool {
+pub(super) fn is_compressed(request: &Request) -> bool {
     metadata(request, "grpc-encoding").is_some_and(|encoding| encoding != "identity")
 }
 
 /// Returns the time that the client gives a call. JSON has the same header.
-pub fn timeout(request: &Request) -> Result<Option<Duration>> {
+pub(super) fn timeout(request: &Request) -> Result<Option<Duration>> {
     let Some(value) = metadata(request, "grpc-timeout") else { return Ok(None) };
     let parsed = value.to_str().ok().and_then(|text| {
         let (count, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
@@ -63,7 +63,7 @@ pub fn timeout(request: &Request) -> Result<Option<Duration>> {
 }
 
 /// Reads the only request of a call. Also returns its memory.
-pub async fn request<T: Incoming>(mut upload: Upload) -> Result<(T, Reserved)> {
+pub(super) async fn request<T: Incoming>(mut upload: Upload) -> Result<(T, Reserved)> {
     let request = next(&mut upload, true).await?;
     let request = request.ok_or_else(|| Error::Malformed("the call has no request".into()))?;
     // Otherwise the response would end with a reset of the stream.
@@ -73,7 +73,7 @@ pub async fn request<T: Incoming>(mut upload: Upload) -> Result<(T, Reserved)> {
     Ok(request)
 }
 
-pub fn requests<T: Incoming>(upload: Upload) -> Messages<T> {
+pub(super) fn requests<T: Incoming>(upload: Upload) -> Messages<T> {
     let next = |mut upload: Upload| async {
         Ok(next(&mut upload, false).await?.map(|(request, _)| (request, upload)))
     };
@@ -115,7 +115,7 @@ async fn next<T: Incoming>(upload: &mut Upload, is_only: bool) -> Result<Option<
 }
 
 /// Encodes the responses of a call, up to the first error. Small ones that are ready share a frame.
-pub fn responses<T: Outgoing>(
+pub(super) fn responses<T: Outgoing>(
     messages: impl Stream<Item = Result<T>> + Send + Unpin + 'static,
     outlet: Outlet,
 ) -> Response {
@@ -154,7 +154,7 @@ pub fn responses<T: Outgoing>(
 }
 
 /// Returns the only response of a call, of `size_bytes`. It is counted at once, even if its client reads nothing.
-pub fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Response {
+pub(super) fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Response {
     let end = Frame::trailers(trailers(None));
     if size_bytes > Share::SMALL_BYTES_MAX {
         let frames = in_frames(message, size_bytes, outlet).map(Frame::data);
@@ -186,7 +186,7 @@ fn only(name: HeaderName, value: &'static str) -> HeaderMap {
     headers
 }
 
-pub fn failure(error: Error) -> Response {
+pub(super) fn failure(error: Error) -> Response {
     Status::from(error).into_http()
 }
 

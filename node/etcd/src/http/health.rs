@@ -18,7 +18,7 @@ const ALIVE: Duration = Duration::from_secs(15);
 /// The time for a barrier in a check, unless two election timeouts are longer. Probes usually wait for a few seconds.
 const READY: Duration = Duration::from_secs(2);
 
-pub async fn respond(port: Port, request: Request, connection: Arc<Connection>) -> Response {
+pub(super) async fn respond(port: Port, request: Request, connection: Arc<Connection>) -> Response {
     let (front, _in_use) = (port.front.clone(), connection.in_use());
     let has =
         |condition| request.uri().query().unwrap_or_default().split('&').any(|it| it == condition);

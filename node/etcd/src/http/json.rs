@@ -43,7 +43,7 @@ struct Text {
 }
 
 /// Reads the only request of a call; without any text, one without fields. Also returns its memory.
-pub async fn request<T: Incoming>(upload: Upload) -> Result<(T, Reserved)> {
+pub(super) async fn request<T: Incoming>(upload: Upload) -> Result<(T, Reserved)> {
     let mut text = Text::new(upload, false);
     if let Err(error) = text.receive_all().await {
         let Text { mut upload, bytes, reserved, .. } = text;
@@ -62,13 +62,13 @@ pub async fn request<T: Incoming>(upload: Upload) -> Result<(T, Reserved)> {
     Ok((message, text.reserved))
 }
 
-pub fn requests<T: Incoming>(upload: Upload) -> Messages<T> {
+pub(super) fn requests<T: Incoming>(upload: Upload) -> Messages<T> {
     let next = |mut text: Text| async { Ok(text.next().await?.map(|message| (message, text))) };
     stream::try_unfold(Text::new(upload, true), next).boxed()
 }
 
 /// Returns the only response of a call, of `size_bytes` as protobuf.
-pub fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Response {
+pub(super) fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Response {
     if size_bytes <= Share::SMALL_BYTES_MAX {
         let text = outlet.counted(whole(&message, Encoding::Json));
         return typed(StatusCode::OK, Body::new(Full::new(text)));
@@ -78,7 +78,7 @@ pub fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> R
 }
 
 /// As in etcd, an error in place of the first response determines the status. Some clients look only at that.
-pub async fn responses<T: Outgoing>(
+pub(super) async fn responses<T: Outgoing>(
     mut messages: impl Stream<Item = Result<T>> + Send + Unpin + 'static,
     outlet: Outlet,
 ) -> Response {
@@ -109,7 +109,7 @@ fn of_frames(status: StatusCode, frames: impl Stream<Item = Bytes> + Send + 'sta
     typed(status, Body::new(StreamBody::new(frames)))
 }
 
-pub fn failure(error: &Error) -> Response {
+pub(super) fn failure(error: &Error) -> Response {
     let message = error.message();
     value(
         status(error),
@@ -117,11 +117,11 @@ pub fn failure(error: &Error) -> Response {
     )
 }
 
-pub fn value(status: StatusCode, value: &Value) -> Response {
+pub(super) fn value(status: StatusCode, value: &Value) -> Response {
     typed(status, Body::new(Full::new(Bytes::from(encode(value)))))
 }
 
-pub fn text(status: StatusCode, text: impl Into<Bytes>) -> Response {
+pub(super) fn text(status: StatusCode, text: impl Into<Bytes>) -> Response {
     let mut response = typed(status, Body::new(Full::new(text.into())));
     response
         .headers_mut()

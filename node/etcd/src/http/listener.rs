@@ -38,7 +38,7 @@ const RESETS_MAX: usize = 10_000;
 const BACKLOG: i32 = 4_096;
 
 /// A bound port.
-pub struct Listener {
+pub(crate) struct Listener {
     /// Its URL, with the real port.
     pub url: Url,
     pub scope: Scope,
@@ -58,14 +58,14 @@ pub(super) struct Port {
 
 /// What a port serves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Scope {
+pub(crate) enum Scope {
     Clients,
     /// Only the metrics and the checks of health.
     Metrics,
 }
 
 impl Listener {
-    pub fn resolve(url: &Url) -> io::Result<Vec<SocketAddr>> {
+    pub(crate) fn resolve(url: &Url) -> io::Result<Vec<SocketAddr>> {
         let mut addresses: Vec<SocketAddr> = (url.name(), url.port).to_socket_addrs()?.collect();
         addresses.sort_unstable();
         addresses.dedup();
@@ -73,7 +73,7 @@ impl Listener {
     }
 
     /// Binds all addresses of `url` that this machine has, at least one.
-    pub fn bind(
+    pub(crate) fn bind(
         url: &Url,
         addresses: &[SocketAddr],
         scope: Scope,
@@ -96,7 +96,11 @@ impl Listener {
 
     /// Starts the task that accepts connections until the front stops. `connections`: those of all ports for
     /// clients, and those of all ports for metrics.
-    pub fn serve(self, front: Arc<Front>, connections: [Arc<Connections>; 2]) -> io::Result<()> {
+    pub(crate) fn serve(
+        self,
+        front: Arc<Front>,
+        connections: [Arc<Connections>; 2],
+    ) -> io::Result<()> {
         let Listener { scope, socket, tls, .. } = self;
         socket.set_nonblocking(true)?;
         SockRef::from(&socket).listen(BACKLOG)?;
@@ -114,13 +118,13 @@ impl Listener {
 }
 
 impl Port {
-    pub fn connection_count(&self) -> usize {
+    pub(super) fn connection_count(&self) -> usize {
         self.connections.iter().map(|it| it.count()).sum()
     }
 }
 
 impl Scope {
-    pub fn flag(self) -> &'static str {
+    pub(crate) fn flag(self) -> &'static str {
         match self {
             Scope::Clients => "--listen-client-urls",
             Scope::Metrics => "--listen-metrics-urls",

@@ -34,11 +34,11 @@ const ALWAYS_LISTED: [Code; 4] =
     [Code::Ok, Code::Cancelled, Code::ResourceExhausted, Code::Unavailable];
 
 /// The bytes of all requests of calls, and of all responses, as gRPC encodes them.
-pub static RECEIVED_BYTES: AtomicU64 = AtomicU64::new(0);
-pub static SENT_BYTES: AtomicU64 = AtomicU64::new(0);
+pub(super) static RECEIVED_BYTES: AtomicU64 = AtomicU64::new(0);
+pub(super) static SENT_BYTES: AtomicU64 = AtomicU64::new(0);
 
 /// The calls of one method.
-pub struct Meter {
+pub(super) struct Meter {
     started: AtomicU64,
     /// Those that have ended.
     by_code: [AtomicU64; CODES.len()],
@@ -46,7 +46,7 @@ pub struct Meter {
 }
 
 /// A call, which is counted when this is dropped. Without an outcome, its client has left.
-pub struct Metered {
+pub(super) struct Metered {
     meter: &'static Meter,
     /// None for a stream, whose duration is the choice of its client.
     started: Option<Instant>,
@@ -54,7 +54,7 @@ pub struct Metered {
 }
 
 impl Meter {
-    pub const fn new() -> Meter {
+    pub(super) const fn new() -> Meter {
         Meter {
             started: AtomicU64::new(0),
             by_code: [const { AtomicU64::new(0) }; _],
@@ -62,28 +62,28 @@ impl Meter {
         }
     }
 
-    pub fn call(&'static self) -> Metered {
+    pub(super) fn call(&'static self) -> Metered {
         self.started.fetch_add(1, Relaxed);
         Metered { meter: self, started: Some(Instant::now()), code: Code::Cancelled }
     }
 
-    pub fn stream(&'static self) -> Metered {
+    pub(super) fn stream(&'static self) -> Metered {
         self.started.fetch_add(1, Relaxed);
         Metered { meter: self, started: None, code: Code::Cancelled }
     }
 
     /// Counts a call that was refused at once.
-    pub fn count(&'static self, code: Code) {
+    pub(super) fn count(&'static self, code: Code) {
         let mut metered = self.stream();
         metered.code = code;
     }
 
-    pub fn started(&self) -> u64 {
+    pub(super) fn started(&self) -> u64 {
         self.started.load(Relaxed)
     }
 
     /// Returns names of codes, with their numbers of calls.
-    pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {
+    pub(super) fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let counts = self.by_code.iter().map(|count| count.load(Relaxed)).enumerate();
         counts
             .filter(|(code, count)| {
@@ -94,7 +94,7 @@ impl Meter {
 }
 
 impl Metered {
-    pub fn end(mut self, error: Option<&Error>) {
+    pub(super) fn end(mut self, error: Option<&Error>) {
         self.code = error.map_or(Code::Ok, Error::code);
     }
 }

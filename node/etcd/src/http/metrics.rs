@@ -29,7 +29,7 @@ use crate::front::{Budget, State};
 /// One scrape at a time, so that the other blocking threads stay free for long reads.
 static SCRAPE: Mutex<()> = Mutex::const_new(());
 
-pub async fn respond(port: Port, connection: Arc<Connection>) -> Response {
+pub(super) async fn respond(port: Port, connection: Arc<Connection>) -> Response {
     let (scrape, front) = (SCRAPE.lock().await, port.front.clone());
     // A node that refuses requests must still have metrics.
     let state = front.latest().await.unwrap_or_else(|_| front.state());

@@ -14,16 +14,16 @@ use crate::proto::{
     self, DeleteRangeResponse, RangeResponse, ResponseOp, TxnResponse, WatchResponse,
 };
 
-pub type Pieces = Box<dyn Iterator<Item = Vec<u8>> + Send>;
+pub(super) type Pieces = Box<dyn Iterator<Item = Vec<u8>> + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Encoding {
+pub(super) enum Encoding {
     Grpc,
     Json,
 }
 
 /// A message that a method returns.
-pub trait Outgoing: prost::Message + Serialize + Sized + 'static {
+pub(super) trait Outgoing: prost::Message + Serialize + Sized + 'static {
     /// The number of pairs, events, keys or leases in it.
     fn item_count(&self) -> usize {
         0
@@ -39,7 +39,7 @@ pub trait Outgoing: prost::Message + Serialize + Sized + 'static {
 struct List<T>(u32, &'static str, Vec<T>);
 
 /// Returns the encoding of a message at once.
-pub fn whole(message: &impl Outgoing, encoding: Encoding) -> Vec<u8> {
+pub(super) fn whole(message: &impl Outgoing, encoding: Encoding) -> Vec<u8> {
     match encoding {
         Encoding::Grpc => message.encode_to_vec(),
         Encoding::Json => serde_json::to_vec(message).expect("responses have only known variants"),

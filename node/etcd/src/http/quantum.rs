@@ -16,22 +16,22 @@ const QUANTUM_BYTES: usize = 32 << 10;
 
 /// The bytes that a connection has read in the present turn.
 #[derive(Clone, Default)]
-pub struct Quantum(Arc<AtomicUsize>);
+pub(super) struct Quantum(Arc<AtomicUsize>);
 
 /// A connection that reads no more once its quantum is used.
-pub struct Limited<S> {
+pub(super) struct Limited<S> {
     stream: S,
     quantum: Quantum,
 }
 
 impl Quantum {
-    pub fn limit<S>(&self, stream: S) -> Limited<S> {
+    pub(super) fn limit<S>(&self, stream: S) -> Limited<S> {
         Limited { stream, quantum: self.clone() }
     }
 
     /// Starts a turn. The connection cannot recognise one by itself, because the server tries to read again after each
     /// call that it has started.
-    pub fn renew(&self) {
+    pub(super) fn renew(&self) {
         self.0.store(0, Relaxed);
     }
 }

@@ -103,13 +103,13 @@ static ROUTES: [Route; 48] = [
 static OTHERS: Meter = Meter::new();
 
 /// A method that is served, and its calls.
-pub struct Method {
+pub(super) struct Method {
     pub service: &'static str,
     pub name: &'static str,
     pub meter: &'static Meter,
 }
 
-pub fn methods() -> impl Iterator<Item = Method> {
+pub(super) fn methods() -> impl Iterator<Item = Method> {
     ROUTES.iter().map(|Route { grpc, meter, .. }| {
         let (service, name) = grpc[1..].split_once('/').expect("a path has both");
         Method { service, name, meter }
@@ -117,11 +117,11 @@ pub fn methods() -> impl Iterator<Item = Method> {
 }
 
 /// Returns the name of each method, and its calls.
-pub fn meters() -> impl Iterator<Item = (&'static str, &'static Meter)> {
+pub(super) fn meters() -> impl Iterator<Item = (&'static str, &'static Meter)> {
     methods().map(|method| (method.name, method.meter)).chain([("other", &OTHERS)])
 }
 
-pub fn respond(
+pub(super) fn respond(
     port: &Port,
     request: Request,
     connection: Arc<Connection>,

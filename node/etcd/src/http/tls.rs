@@ -22,8 +22,8 @@ use tokio_rustls::server::TlsStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::{info, warn};
 
-pub use remedies::{Peer, explained};
-pub use trust::Hosts;
+pub(crate) use remedies::{Peer, explained};
+pub(crate) use trust::Hosts;
 use trust::{Trust, Unverified};
 
 use crate::cli;
@@ -32,7 +32,7 @@ use crate::front::locked;
 /// The least time between two looks at the files, and between two warnings about clients.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-pub struct Tls {
+pub(crate) struct Tls {
     files: cli::Tls,
     loaded: Mutex<Loaded>,
     warned: Mutex<Option<Instant>>,
@@ -50,7 +50,7 @@ type Contents = [Option<Result<Vec<u8>, String>>; 3];
 
 impl Tls {
     /// Reads the files; none if there are none, unless a certificate is to be made. An error is a line for the user.
-    pub fn load(files: &cli::Tls) -> Result<Option<Tls>, String> {
+    pub(crate) fn load(files: &cli::Tls) -> Result<Option<Tls>, String> {
         if files.cert_file.is_none() && !files.auto_tls {
             return Ok(None);
         }
@@ -60,7 +60,7 @@ impl Tls {
         Ok(Some(Tls { files: files.clone(), loaded: Mutex::new(loaded), warned: Mutex::new(None) }))
     }
 
-    pub async fn accept(
+    pub(crate) async fn accept(
         &self,
         stream: TcpStream,
         from: SocketAddr,
@@ -79,7 +79,7 @@ impl Tls {
 
     /// Returns the user that the certificate of a client names. As in etcd, only with `--client-cert-auth`,
     /// and a certificate without a name is an unknown user, not an anonymous client.
-    pub fn user(&self, stream: &TlsStream<TcpStream>) -> Option<String> {
+    pub(crate) fn user(&self, stream: &TlsStream<TcpStream>) -> Option<String> {
         let chain =
             stream.get_ref().1.peer_certificates().filter(|_| self.files.client_cert_auth)?;
         Some(trust::common_name(chain.first()?).unwrap_or_default())
@@ -167,12 +167,15 @@ fn is_allowed(suite: SupportedCipherSuite, names: &[String]) -> bool {
 }
 
 /// Connects to servers with a certificate from the authorities in `trusted`. `own`: a certificate and its key.
-pub fn connector(trusted: &Path, own: Option<(&Path, &Path)>) -> Result<TlsConnector, String> {
+pub(crate) fn connector(
+    trusted: &Path,
+    own: Option<(&Path, &Path)>,
+) -> Result<TlsConnector, String> {
     connector_with(trust(trusted, &read_file(trusted)?)?, own)
 }
 
 /// Connects to servers with any certificate, for `--peer-auto-tls`.
-pub fn unverified_connector() -> Result<TlsConnector, String> {
+pub(crate) fn unverified_connector() -> Result<TlsConnector, String> {
     connector_with(Arc::new(Unverified::new()), None)
 }
 
@@ -199,7 +202,7 @@ fn connector_with(
 }
 
 /// The machines that the certificate of a client names; `None` without a certificate.
-pub fn certified_hosts(stream: &TlsStream<TcpStream>) -> io::Result<Option<Hosts>> {
+pub(crate) fn certified_hosts(stream: &TlsStream<TcpStream>) -> io::Result<Option<Hosts>> {
     let Some(certificate) = stream.get_ref().1.peer_certificates().and_then(<[_]>::first) else {
         return Ok(None);
     };
@@ -207,13 +210,13 @@ pub fn certified_hosts(stream: &TlsStream<TcpStream>) -> io::Result<Option<Hosts
 }
 
 /// The name that the server at `url` must prove.
-pub fn server_name(url: &cli::Url) -> Result<ServerName<'static>, String> {
+pub(crate) fn server_name(url: &cli::Url) -> Result<ServerName<'static>, String> {
     ServerName::try_from(url.name().to_owned())
         .map_err(|error| format!("{url}: {error}; use a host name or an address"))
 }
 
 #[allow(deprecated, reason = "ring has no post-quantum key exchange, but the node links it anyway")]
-pub fn provider() -> Arc<CryptoProvider> {
+pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 

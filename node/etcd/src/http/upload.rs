@@ -28,7 +28,7 @@ const RENEWALS_BYTES_MAX: usize = 4 << 10;
 const DISCARD: Duration = Duration::from_secs(5);
 
 /// The body of a request.
-pub struct Upload {
+pub(super) struct Upload {
     source: Source,
     /// The bytes that have arrived, and were not taken yet.
     rest: Bytes,
@@ -44,7 +44,7 @@ enum Source {
 }
 
 impl Upload {
-    pub fn new(incoming: Incoming, front: &Front, eviction: &Arc<Notify>) -> Upload {
+    pub(super) fn new(incoming: Incoming, front: &Front, eviction: &Arc<Notify>) -> Upload {
         let (budget, eviction) = (front.budget.clone(), eviction.clone());
         Upload {
             sizes: front.limits.sizes,
@@ -58,7 +58,11 @@ impl Upload {
 
     /// For a stream, which takes no request while its client reads no response. A task reads the requests anyway:
     /// unread ones would use up the window of the whole connection, in memory that no budget sees.
-    pub fn of_stream(mut incoming: Incoming, front: &Front, eviction: &Arc<Notify>) -> Upload {
+    pub(super) fn of_stream(
+        mut incoming: Incoming,
+        front: &Front,
+        eviction: &Arc<Notify>,
+    ) -> Upload {
         let ((queue, queued), budget, eviction) =
             (mpsc::channel(Semaphore::MAX_PERMITS), front.budget.clone(), eviction.clone());
         let upload = Upload {
@@ -94,14 +98,18 @@ impl Upload {
     }
 
     /// The size of the whole body, if its headers announce it.
-    pub fn announced_bytes(&self) -> Option<usize> {
+    pub(super) fn announced_bytes(&self) -> Option<usize> {
         let Source::Direct(incoming) = &self.source else { return None };
         incoming.size_hint().exact().map(|bytes| bytes.try_into().unwrap_or(usize::MAX))
     }
 
     /// Returns the next bytes, at most `size_bytes_max`; none at the end. `is_owed`: whether the client has started
     /// a message, or the call cannot go on without one.
-    pub async fn next(&mut self, size_bytes_max: usize, is_owed: bool) -> Result<Option<Bytes>> {
+    pub(super) async fn next(
+        &mut self,
+        size_bytes_max: usize,
+        is_owed: bool,
+    ) -> Result<Option<Bytes>> {
         while self.rest.is_empty() {
             let chunk = match self.source.next().now_or_never() {
                 Some(chunk) => chunk,
@@ -122,13 +130,13 @@ impl Upload {
     }
 
     /// Ends the debt of a client whose message is complete.
-    pub fn settle(&mut self) {
+    pub(super) fn settle(&mut self) {
         self.debt = None;
     }
 
     /// Reads and drops the rest. A client of HTTP/1 that is still sending would otherwise see a broken connection
     /// instead of the error.
-    pub async fn discard(&mut self) {
+    pub(super) async fn discard(&mut self) {
         let all = async { while let Ok(Some(_)) = self.next(usize::MAX, true).await {} };
         let _ = Box::pin(timeout(DISCARD, all)).await;
     }

@@ -9,7 +9,7 @@ use crate::front::seats;
 use crate::http::tls::Hosts;
 
 /// What the connection shows about a machine that requests the secret.
-pub struct Caller {
+pub(crate) struct Caller {
     pub address: IpAddr,
     /// The machines that its verified certificate names; `None` without one.
     pub certified: Option<Hosts>,
@@ -17,14 +17,14 @@ pub struct Caller {
 
 impl Caller {
     /// Whether the host of a peer URL has the address of the caller.
-    pub async fn is_at(&self, url: &str) -> bool {
+    pub(crate) async fn is_at(&self, url: &str) -> bool {
         let Some((host, _)) = seats::endpoint(url) else { return false };
         self.is_at_host(&host).await
     }
 
     /// Whether the certificate is for the caller's machine. As in etcd, one that names no machine is for
     /// all. A wildcard counts if it covers the host of `url`, and the caller is there.
-    pub async fn owns(&self, hosts: &Hosts, url: &str) -> bool {
+    pub(crate) async fn owns(&self, hosts: &Hosts, url: &str) -> bool {
         if *hosts == Hosts::default() || hosts.addresses.iter().any(|own| self.has(*own)) {
             return true;
         }

@@ -13,7 +13,7 @@ use crate::cli::{DEFAULT_TOKEN, Members};
 use crate::front::{locked, seats};
 
 /// What a member offers.
-pub struct Offer {
+pub(crate) struct Offer {
     pub cluster: Origin,
     pub secret: PathBuf,
     /// While this file exists, the secret may still be replaced.
@@ -29,7 +29,7 @@ pub struct Offer {
 }
 
 /// The facts of a cluster's first start, which all its members keep.
-pub struct Origin {
+pub(crate) struct Origin {
     /// The name in the cluster file.
     pub name: String,
     pub founders: Members,
@@ -40,7 +40,7 @@ pub struct Origin {
 
 /// The ids and the peer URLs of the members that may get an invitation.
 #[derive(Default)]
-pub struct Places {
+pub(crate) struct Places {
     pub awaited: Vec<(NodeId, Vec<String>)>,
     /// One of these that requests the secret has lost its disk.
     pub listed: Vec<(NodeId, Vec<String>)>,
@@ -50,7 +50,7 @@ pub struct Places {
 
 /// All that an added member needs.
 #[derive(Serialize, Deserialize)]
-pub struct Invitation {
+pub(crate) struct Invitation {
     pub id: u16,
     pub founders: Members,
     pub token: String,
@@ -69,7 +69,7 @@ enum Claim {
 }
 
 impl Offer {
-    pub async fn reply(&self, request: &str, caller: &Caller) -> io::Result<String> {
+    pub(crate) async fn reply(&self, request: &str, caller: &Caller) -> io::Result<String> {
         let mut lines = request.lines();
         let [cluster, url, state] = [(); 3].map(|()| lines.next().unwrap_or_default());
         let Some(claim) = self.claim(cluster, url, state) else { return Ok(OTHER.into()) };

@@ -7,8 +7,8 @@
 mod reader;
 mod writer;
 
-pub use reader::Reader;
-pub use writer::Writer;
+pub(super) use reader::Reader;
+pub(super) use writer::Writer;
 
 const MAGIC: u32 = 0xED0C_DAED;
 const VERSION: u32 = 2;
@@ -25,7 +25,7 @@ const LEAF: u16 = 2;
 
 /// The root of a file.
 #[derive(Clone, Copy, Default)]
-pub struct Meta {
+pub(super) struct Meta {
     page_bytes: u32,
     root: u64,
     pages: u64,
@@ -37,7 +37,7 @@ impl Meta {
     /// The page with the list of free pages, in a file of [`Writer`].
     const FREE_LIST: u64 = 2;
 
-    pub fn size_bytes(&self) -> u64 {
+    pub(super) fn size_bytes(&self) -> u64 {
         self.pages.saturating_mul(self.page_bytes.into())
     }
 

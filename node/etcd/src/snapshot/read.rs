@@ -23,7 +23,7 @@ use crate::users::{REVISION, item};
 const SECTOR_BYTES: u64 = 512;
 
 /// A file whose size and hash are right. An error of the kind `InvalidData` has the reason why one is not.
-pub struct Snapshot {
+pub(crate) struct Snapshot {
     reader: Reader,
     /// The database of a stopped etcd has none.
     pub has_hash: bool,
@@ -31,7 +31,7 @@ pub struct Snapshot {
 
 impl Snapshot {
     /// `file`: at its start.
-    pub fn open(mut file: File) -> io::Result<Snapshot> {
+    pub(crate) fn open(mut file: File) -> io::Result<Snapshot> {
         if file.try_lock_shared().is_err_and(|it| matches!(it, std::fs::TryLockError::WouldBlock)) {
             return Err(invalid("a running etcd writes to it"));
         }
@@ -48,7 +48,7 @@ impl Snapshot {
         Ok(Snapshot { reader, has_hash })
     }
 
-    pub fn head(&self) -> io::Result<Head> {
+    pub(crate) fn head(&self) -> io::Result<Head> {
         let (mut revision, mut leases) = (1, Vec::new());
         let has_keys = self.reader.visit(KEYS, &mut |position, _| {
             revision = revision.max(revision_in(position)?);
@@ -72,7 +72,7 @@ impl Snapshot {
     }
 
     /// Returns the users and roles as the [`Head`] has them; nothing if there are none.
-    pub fn users(&self) -> io::Result<Vec<u8>> {
+    pub(crate) fn users(&self) -> io::Result<Vec<u8>> {
         let (mut items, mut block) = (BTreeMap::new(), Vec::new());
         for (bucket, kind) in KINDS {
             self.reader.visit(bucket, &mut |name, stored| {
@@ -94,7 +94,7 @@ impl Snapshot {
     }
 
     /// Passes the newest version of each key to `take`. Keeps the names of the keys in memory, but no values.
-    pub fn pairs(&self, mut take: impl FnMut(KeyValue) -> io::Result<()>) -> io::Result<()> {
+    pub(crate) fn pairs(&self, mut take: impl FnMut(KeyValue) -> io::Result<()>) -> io::Result<()> {
         let mut seen = HashSet::new();
         let visited = self.reader.visit(KEYS, &mut |position, stored| {
             let pair = KeyValue::decode(stored)?;

@@ -24,7 +24,7 @@ const BATCH_MAX: usize = 1 << 18;
 const ALL_KEYS: Span<'static> = Span { key: &[0], end: &[0] };
 
 /// A store whose snapshot has been measured. A file starts with its own size and the place of its root.
-pub struct Layout<'a> {
+pub(crate) struct Layout<'a> {
     view: View<'a>,
     meta: Meta,
 }
@@ -33,17 +33,17 @@ pub struct Layout<'a> {
 struct Hashing<W>(W, Context);
 
 impl<'a> Layout<'a> {
-    pub fn of(view: View<'a>) -> Layout<'a> {
+    pub(crate) fn of(view: View<'a>) -> Layout<'a> {
         let meta = put_buckets(view, io::sink(), Meta::default()).expect("a sink takes all");
         Layout { view, meta }
     }
 
     /// The size of the snapshot, with its hash.
-    pub fn size_bytes(&self) -> u64 {
+    pub(crate) fn size_bytes(&self) -> u64 {
         self.meta.size_bytes() + HASH_BYTES
     }
 
-    pub fn write(&self, out: impl Write) -> io::Result<()> {
+    pub(crate) fn write(&self, out: impl Write) -> io::Result<()> {
         let mut hashing = Hashing(out, Context::new(&SHA256));
         put_buckets(self.view, &mut hashing, self.meta)?;
         let Hashing(mut out, hash) = hashing;

@@ -5,11 +5,11 @@ use tokio::sync::Semaphore;
 
 use crate::error::{Error, Result};
 
-pub const THREADS: usize = 2;
+pub(crate) const THREADS: usize = 2;
 /// bcrypt ignores all further bytes.
 const BYTES_MAX: usize = 72;
 
-pub async fn hash(password: String, cost: u32) -> Result<Bytes> {
+pub(crate) async fn hash(password: String, cost: u32) -> Result<Bytes> {
     if password.len() > BYTES_MAX {
         return Err(Error::Unknown("bcrypt: password length exceeds 72 bytes"));
     }
@@ -19,7 +19,7 @@ pub async fn hash(password: String, cost: u32) -> Result<Bytes> {
     Ok(hashed.format_for_version(bcrypt::Version::TwoA).into())
 }
 
-pub async fn verify(password: String, hash: Bytes) -> Result<bool> {
+pub(crate) async fn verify(password: String, hash: Bytes) -> Result<bool> {
     in_thread(move || {
         str::from_utf8(&hash).is_ok_and(|it| bcrypt::verify(password, it).unwrap_or(false))
     })

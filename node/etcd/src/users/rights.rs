@@ -9,7 +9,7 @@ use crate::error::{Error, Result};
 use crate::proto::User;
 use crate::proto::permission::Type;
 
-pub enum Rights<'a> {
+pub(crate) enum Rights<'a> {
     /// Authentication is off.
     All,
     /// The client has shown no name.
@@ -21,25 +21,25 @@ pub enum Rights<'a> {
 }
 
 #[derive(Clone, Copy)]
-pub enum Right {
+pub(crate) enum Right {
     Read,
     Write,
 }
 
 /// Half-open ranges in order, with gaps between them. The last may have no end.
-pub struct Keys(Vec<(Vec<u8>, Option<Vec<u8>>)>);
+pub(crate) struct Keys(Vec<(Vec<u8>, Option<Vec<u8>>)>);
 
 impl<'a> Rights<'a> {
-    pub fn of(users: Users<'a>, user: User) -> Rights<'a> {
+    pub(crate) fn of(users: Users<'a>, user: User) -> Rights<'a> {
         Rights::Of(users, user, Default::default())
     }
 
-    pub fn user(&self) -> Option<&User> {
+    pub(crate) fn user(&self) -> Option<&User> {
         if let Rights::Of(_, user, _) = self { Some(user) } else { None }
     }
 
     /// Fails unless the client has all rights.
-    pub fn root(&self) -> Result<()> {
+    pub(crate) fn root(&self) -> Result<()> {
         match self {
             Rights::All => Ok(()),
             Rights::Anonymous => Err(Error::NO_USER),
@@ -49,12 +49,12 @@ impl<'a> Rights<'a> {
     }
 
     /// Fails unless the client has shown a name, even that of no user.
-    pub fn named(&self) -> Result<()> {
+    pub(crate) fn named(&self) -> Result<()> {
         if let Rights::Anonymous = self { Err(Error::NO_USER) } else { Ok(()) }
     }
 
     /// Fails unless the client is a user, with whatever roles.
-    pub fn known(&self) -> Result<()> {
+    pub(crate) fn known(&self) -> Result<()> {
         match self {
             Rights::All | Rights::Of(..) => Ok(()),
             Rights::Anonymous => Err(Error::NO_USER),
@@ -62,7 +62,7 @@ impl<'a> Rights<'a> {
         }
     }
 
-    pub fn span(&self, right: Right, span: Span<'_>) -> Result<()> {
+    pub(crate) fn span(&self, right: Right, span: Span<'_>) -> Result<()> {
         match self {
             Rights::Of(users, user, keys) if !user.has_role(ROOT) => {
                 let keys = keys[right as usize].get_or_init(|| Keys::granted(*users, user, right));
@@ -73,7 +73,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Checks all keys of a lease, if it exists.
-    pub fn lease(&self, right: Right, lease: Option<&Lease>) -> Result<()> {
+    pub(crate) fn lease(&self, right: Right, lease: Option<&Lease>) -> Result<()> {
         let Some(lease) = lease.filter(|_| self.root().is_err()) else { return Ok(()) };
         // One granted range usually has all keys, and a lease may have a million.
         if let Some((first, last)) = lease.keys().next().zip(lease.keys().next_back())
@@ -85,7 +85,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Checks both branches. Unlike etcd 3.5.16, also nested transactions, and the old value of a put.
-    pub fn txn(&self, txn: &Txn<'_>) -> Result<()> {
+    pub(crate) fn txn(&self, txn: &Txn<'_>) -> Result<()> {
         txn.compares.iter().try_for_each(|compare| self.span(Right::Read, compare.span))?;
         let write = |span, returns_old: bool| {
             self.span(Right::Write, span)?;

@@ -24,7 +24,7 @@ use crate::proto::User;
 const FILE: &str = "token-uses.json";
 
 /// The uses of tokens at this node.
-pub struct Tokens {
+pub(crate) struct Tokens {
     ttl: Duration,
     data: PathBuf,
     used_ms: Mutex<HashMap<u64, u64>>,
@@ -33,7 +33,7 @@ pub struct Tokens {
 
 /// A token that had not expired when its call started. It may be forged.
 #[derive(Clone)]
-pub struct Token {
+pub(crate) struct Token {
     signature: [u8; 32],
     issued_ms: u64,
     name: String,
@@ -41,7 +41,7 @@ pub struct Token {
 }
 
 impl Tokens {
-    pub fn open(data: &Path, ttl: Duration) -> Tokens {
+    pub(crate) fn open(data: &Path, ttl: Duration) -> Tokens {
         // Without the file, clients authenticate again.
         let used = serde_json::from_slice(&std::fs::read(data.join(FILE)).unwrap_or_default());
         let (used_ms, is_changed) = (Mutex::new(used.unwrap_or_default()), false.into());
@@ -49,14 +49,14 @@ impl Tokens {
     }
 
     /// None if there is no key yet.
-    pub fn issue(users: Users<'_>, user: &User) -> Option<String> {
+    pub(crate) fn issue(users: Users<'_>, user: &User) -> Option<String> {
         let issued_ms = now_ms();
         let signature = hmac::sign(&key(users)?, &signed(user, issued_ms));
         Some(format!("{}.{issued_ms}.{}", BASE64.encode(signature), BASE64.encode(&user.name)))
     }
 
     /// None if the text is no token, or has expired.
-    pub fn read(&self, text: &[u8]) -> Option<Token> {
+    pub(crate) fn read(&self, text: &[u8]) -> Option<Token> {
         let mut parts = str::from_utf8(text).ok()?.splitn(3, '.');
         let token = Token {
             signature: BASE64.decode(parts.next()?).ok()?.try_into().ok()?,
@@ -69,7 +69,7 @@ impl Tokens {
     }
 
     /// Returns the user of a token that is authentic, and counts its use.
-    pub fn verify(&self, token: &Token, users: Users<'_>) -> Option<User> {
+    pub(crate) fn verify(&self, token: &Token, users: Users<'_>) -> Option<User> {
         let user = users.user(&token.name)?;
         hmac::verify(&key(users)?, &signed(&user, token.issued_ms), &token.signature).ok()?;
         let mut all = locked(&self.used_ms);
@@ -80,7 +80,7 @@ impl Tokens {
     }
 
     /// Saves the uses from time to time, so that an old token that is in use survives a restart.
-    pub async fn keep(&self) {
+    pub(crate) async fn keep(&self) {
         loop {
             sleep((self.ttl / 8).min(Duration::from_secs(60))).await;
             if !self.is_changed.swap(false, Ordering::Relaxed) {

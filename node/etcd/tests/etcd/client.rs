@@ -16,17 +16,17 @@ use crate::proto::watch_request::RequestUnion;
 use crate::proto::*;
 
 /// The code and the text of an error.
-pub type Failure = (Code, String);
+pub(crate) type Failure = (Code, String);
 
 #[derive(Clone)]
-pub struct Client {
+pub(crate) struct Client {
     pub sender: SendRequest<Bytes>,
     pub requires_leader: bool,
     pub encoding: &'static str,
     pub token: Option<String>,
 }
 
-pub struct Call {
+pub(crate) struct Call {
     pub requests: SendStream<Bytes>,
     response: Option<ResponseFuture>,
     body: Option<RecvStream>,
@@ -34,11 +34,11 @@ pub struct Call {
 }
 
 impl Client {
-    pub async fn connect(port: u16) -> Client {
+    pub(crate) async fn connect(port: u16) -> Client {
         Client::over(TcpStream::connect(("127.0.0.1", port)).await.unwrap()).await.unwrap()
     }
 
-    pub async fn over(
+    pub(crate) async fn over(
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     ) -> Result<Client, h2::Error> {
         let mut builder = h2::client::Builder::new();
@@ -49,7 +49,7 @@ impl Client {
     }
 
     /// Starts a call. `method`: its path, without the package if that is `etcdserverpb`.
-    pub async fn open(&self, method: &str) -> Result<Call, Failure> {
+    pub(crate) async fn open(&self, method: &str) -> Result<Call, Failure> {
         let package = if method.contains('.') { "" } else { "etcdserverpb." };
         let request = http::Request::post(format!("http://test/{package}{method}"))
             .header("content-type", "application/grpc")
@@ -62,7 +62,7 @@ impl Client {
         Ok(Call { requests, response: Some(response), body: None, received: BytesMut::new() })
     }
 
-    pub async fn call<T: Message + Default>(
+    pub(crate) async fn call<T: Message + Default>(
         &self,
         method: &str,
         request: impl Message,
@@ -72,20 +72,20 @@ impl Client {
         call.next().await
     }
 
-    pub async fn try_get(&self, key: &str) -> Result<RangeResponse, Failure> {
+    pub(crate) async fn try_get(&self, key: &str) -> Result<RangeResponse, Failure> {
         self.call("KV/Range", RangeRequest { key: bytes(key), ..Default::default() }).await
     }
 
-    pub async fn get(&self, key: &str) -> Option<KeyValue> {
+    pub(crate) async fn get(&self, key: &str) -> Option<KeyValue> {
         self.try_get(key).await.unwrap().kvs.pop()
     }
 
     /// Returns the revision of the put.
-    pub async fn put(&self, key: &str, value: &str) -> i64 {
+    pub(crate) async fn put(&self, key: &str, value: &str) -> i64 {
         self.call::<PutResponse>("KV/Put", put(key, value)).await.unwrap().header.unwrap().revision
     }
 
-    pub async fn grant(&self, ttl: i64) -> i64 {
+    pub(crate) async fn grant(&self, ttl: i64) -> i64 {
         self.call::<LeaseResponse>("Lease/LeaseGrant", LeaseGrantRequest { ttl, id: 0 })
             .await
             .unwrap()
@@ -93,7 +93,7 @@ impl Client {
     }
 
     /// Starts a stream with one watch of all keys.
-    pub async fn watch(&self, start_revision: i64) -> Call {
+    pub(crate) async fn watch(&self, start_revision: i64) -> Call {
         let mut call = self.open("Watch/Watch").await.unwrap();
         let create = WatchCreateRequest {
             range_end: bytes("\0"),
@@ -108,7 +108,7 @@ impl Client {
 }
 
 impl Call {
-    pub fn send(&mut self, message: impl Message, is_last: bool) {
+    pub(crate) fn send(&mut self, message: impl Message, is_last: bool) {
         let framed =
             [&[0][..], &(message.encoded_len() as u32).to_be_bytes(), &message.encode_to_vec()]
                 .concat();
@@ -116,7 +116,7 @@ impl Call {
         let _ = self.requests.send_data(framed.into(), is_last);
     }
 
-    pub async fn next<T: Message + Default>(&mut self) -> Result<T, Failure> {
+    pub(crate) async fn next<T: Message + Default>(&mut self) -> Result<T, Failure> {
         let next = tokio::time::timeout(Duration::from_secs(120), self.receive());
         Ok(T::decode(next.await.expect("a response comes")?).unwrap())
     }
@@ -148,15 +148,15 @@ fn broken(error: h2::Error) -> Failure {
     (Code::Aborted, error.to_string())
 }
 
-pub fn bytes(text: &str) -> Bytes {
+pub(crate) fn bytes(text: &str) -> Bytes {
     text.to_owned().into()
 }
 
-pub fn put(key: &str, value: &str) -> PutRequest {
+pub(crate) fn put(key: &str, value: &str) -> PutRequest {
     PutRequest { key: bytes(key), value: bytes(value), ..Default::default() }
 }
 
-pub fn txn(steps: impl IntoIterator<Item = Request>) -> TxnRequest {
+pub(crate) fn txn(steps: impl IntoIterator<Item = Request>) -> TxnRequest {
     TxnRequest {
         success: steps.into_iter().map(|step| RequestOp { request: Some(step) }).collect(),
         ..Default::default()
@@ -164,7 +164,7 @@ pub fn txn(steps: impl IntoIterator<Item = Request>) -> TxnRequest {
 }
 
 /// Sends a request with HTTP/1.0. `head`: its method and path. Returns the status and the body.
-pub fn http(port: u16, head: &str, headers: &str, body: &str) -> (u16, String) {
+pub(crate) fn http(port: u16, head: &str, headers: &str, body: &str) -> (u16, String) {
     let (mut stream, mut response) =
         (std::net::TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
     write!(stream, "{head} HTTP/1.0\r\n{headers}Content-Length: {}\r\n\r\n{body}", body.len())

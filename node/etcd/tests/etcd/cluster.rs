@@ -13,22 +13,22 @@ use crate::client::Client;
 use crate::fixture::{self, Process};
 use crate::proto::{Empty, StatusResponse};
 
-pub const ANY_PORT: [&str; 2] = ["--listen-client-urls", "http://127.0.0.1:0"];
+pub(crate) const ANY_PORT: [&str; 2] = ["--listen-client-urls", "http://127.0.0.1:0"];
 
-pub struct Node {
+pub(crate) struct Node {
     process: Process,
     /// The port of its clients; zero until it serves.
     pub port: u16,
 }
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub nodes: Vec<Node>,
     pub dir: TempDir,
     flags: Vec<String>,
 }
 
 /// Waits until `condition` returns something.
-pub async fn eventually<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
+pub(crate) async fn eventually<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(120);
     loop {
         if let Some(found) = condition().await {
@@ -39,7 +39,7 @@ pub async fn eventually<T>(what: &str, mut condition: impl AsyncFnMut() -> Optio
     }
 }
 
-pub fn program(dir: &Path) -> Command {
+pub(crate) fn program(dir: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-etcd"));
     command.current_dir(dir);
     command
@@ -58,7 +58,7 @@ fn command(dir: &Path, words: &[&str]) -> Command {
 }
 
 /// Runs kv in `dir`. Returns its exit code, and its output of both kinds.
-pub fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
+pub(crate) fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
     let path = Path::new(env!("CARGO_BIN_EXE_quorate-etcd")).with_file_name("kv");
     assert!(path.exists(), "kv is missing; run: cargo build --workspace --bins");
     let mut kv = Command::new(path);
@@ -69,7 +69,7 @@ pub fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
 }
 
 /// Runs a node that must refuse to start. Returns its exit code and its only line.
-pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
+pub(crate) fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
     let Output { status, stderr, .. } = command(dir, flags).output().unwrap();
     let text = String::from_utf8(stderr).unwrap();
     assert_eq!(text.lines().count(), 1, "{text}");
@@ -77,12 +77,12 @@ pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
 }
 
 impl Node {
-    pub async fn start(dir: &Path, flags: &[&str]) -> Node {
+    pub(crate) async fn start(dir: &Path, flags: &[&str]) -> Node {
         Node::launch(dir, flags).serving().await
     }
 
     /// Starts a node under `ulimit` with these arguments.
-    pub async fn start_limited(dir: &Path, flags: &[&str], limit: &str) -> Node {
+    pub(crate) async fn start_limited(dir: &Path, flags: &[&str], limit: &str) -> Node {
         let mut shell = Command::new("sh");
         shell.current_dir(dir).arg("-c").arg(format!(r#"ulimit {limit} && exec "$0" "$@""#));
         shell.arg(program(dir).get_program()).args(flags);
@@ -90,18 +90,18 @@ impl Node {
     }
 
     /// Starts a node, and does not wait for its port.
-    pub fn launch(dir: &Path, flags: &[&str]) -> Node {
+    pub(crate) fn launch(dir: &Path, flags: &[&str]) -> Node {
         Node { process: Process::launch(&mut command(dir, flags)), port: 0 }
     }
 
-    pub async fn serving(mut self) -> Node {
+    pub(crate) async fn serving(mut self) -> Node {
         let line = eventually("the node serves", async || self.line("serves clients")).await;
         self.port = line.rsplit(':').next().unwrap().parse().unwrap();
         self
     }
 
     /// Starts a cluster of one node.
-    pub async fn single(flags: &[&str]) -> (Node, Client, TempDir) {
+    pub(crate) async fn single(flags: &[&str]) -> (Node, Client, TempDir) {
         let dir = tempfile::tempdir().unwrap();
         let node = Node::start(dir.path(), &[&ANY_PORT, flags].concat()).await;
         let client = node.ready().await;
@@ -109,7 +109,7 @@ impl Node {
     }
 
     /// Returns a client, once the node serves reads.
-    pub async fn ready(&self) -> Client {
+    pub(crate) async fn ready(&self) -> Client {
         let client = Client::connect(self.port).await;
         eventually("a read succeeds", async || client.try_get("k").await.ok()).await;
         client
@@ -132,12 +132,15 @@ impl DerefMut for Node {
 
 impl Cluster {
     /// Starts three new nodes, and returns a client of each.
-    pub async fn new(flags: &[&str]) -> (Cluster, Vec<Client>) {
+    pub(crate) async fn new(flags: &[&str]) -> (Cluster, Vec<Client>) {
         Cluster::with_timing(flags, serde_json::json!({})).await
     }
 
     /// As `new`, with this field `timing` in the cluster file.
-    pub async fn with_timing(flags: &[&str], timing: serde_json::Value) -> (Cluster, Vec<Client>) {
+    pub(crate) async fn with_timing(
+        flags: &[&str],
+        timing: serde_json::Value,
+    ) -> (Cluster, Vec<Client>) {
         let dir = tempfile::tempdir().unwrap();
         let cluster = fixture::init(dir.path(), 3, 1);
         fixture::edit(dir.path(), |file| file["timing"] = timing);
@@ -157,7 +160,7 @@ impl Cluster {
     }
 
     /// Starts the nodes n1 to n3 in `dir`.
-    pub async fn start(dir: TempDir, flags: &[&str]) -> Cluster {
+    pub(crate) async fn start(dir: TempDir, flags: &[&str]) -> Cluster {
         let mut cluster = Cluster {
             nodes: Vec::new(),
             dir,
@@ -170,7 +173,7 @@ impl Cluster {
     }
 
     /// Kills the node at this position, and starts it again.
-    pub async fn restart(&mut self, at: usize) {
+    pub(crate) async fn restart(&mut self, at: usize) {
         self.nodes[at].child.kill().unwrap();
         self.nodes[at].child.wait().unwrap();
         self.nodes[at] = self.node(at).await;
@@ -186,7 +189,7 @@ impl Cluster {
 }
 
 /// Returns the position of the node that `client`'s node takes for the leader.
-pub async fn leader(client: &Client) -> usize {
+pub(crate) async fn leader(client: &Client) -> usize {
     eventually("there is a leader", async || {
         let status: StatusResponse = client.call("Maintenance/Status", Empty {}).await.ok()?;
         (status.leader as usize).checked_sub(1)

@@ -19,7 +19,7 @@ use crate::tls::{authority, issue};
 const REVISION_MIN: &str = "--revision-min=9000000000000000";
 
 /// Runs kv for the single node in `dir`.
-pub fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
+pub(crate) fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
     cluster::kv(dir, &[&["--cluster=default.quorate/cluster.json"], words].concat())
 }
 
@@ -28,7 +28,7 @@ fn url(node: &Node) -> String {
 }
 
 /// Writes up to revision 4: a large value, and after it so many keys that a copy takes several pages.
-pub async fn fill(client: &Client) {
+pub(crate) async fn fill(client: &Client) {
     client.put("a", &"v".repeat(1_400_000)).await;
     for (from, value) in [(0, "first"), (50, "second")] {
         let puts = (from..100).map(|number| Request::RequestPut(put(&format!("k{number}"), value)));
@@ -36,7 +36,7 @@ pub async fn fill(client: &Client) {
     }
 }
 
-pub async fn all(client: &Client, revision: i64) -> Result<Vec<KeyValue>, Code> {
+pub(crate) async fn all(client: &Client, revision: i64) -> Result<Vec<KeyValue>, Code> {
     let (key, range_end) = (bytes("\0"), bytes("\0"));
     let read =
         client.call("KV/Range", RangeRequest { key, range_end, revision, ..Default::default() });

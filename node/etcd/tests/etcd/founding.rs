@@ -15,18 +15,18 @@ use crate::proto::*;
 use crate::tls::authority;
 
 /// The files of [`Founders::certify`] for the name `peer`.
-pub const PEER_TLS: [&str; 3] =
+pub(crate) const PEER_TLS: [&str; 3] =
     ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
 
 /// The flags of three members, at an address that no other test has.
-pub struct Founders {
+pub(crate) struct Founders {
     pub dir: tempfile::TempDir,
     pub ip: String,
     pub members: String,
 }
 
 impl Founders {
-    pub fn new(scheme: &str) -> Founders {
+    pub(crate) fn new(scheme: &str) -> Founders {
         let ip = quorate_client::loopback::private_ip().unwrap().to_string();
         let members = [("b", 2381), ("a", 2380), ("c", 2382)];
         let members =
@@ -34,17 +34,17 @@ impl Founders {
         Founders { dir: tempfile::tempdir().unwrap(), ip, members }
     }
 
-    pub fn launch(&self, name: &str, more: &[&str]) -> Node {
+    pub(crate) fn launch(&self, name: &str, more: &[&str]) -> Node {
         let own = ["--name", name, "--initial-cluster", &self.members];
         Node::launch(self.dir.path(), &[&own[..], &ANY_PORT, more].concat())
     }
 
-    pub async fn start_all(&self, more: &[&str]) -> Vec<Node> {
+    pub(crate) async fn start_all(&self, more: &[&str]) -> Vec<Node> {
         join_all(["a", "b", "c"].map(|name| self.launch(name, more).serving())).await
     }
 
     /// Writes `NAME.crt` and `NAME.key`, and the certificate of their own authority as `NAME.ca`.
-    pub fn certify(&self, name: &str) {
+    pub(crate) fn certify(&self, name: &str) {
         let (issuer, key) = (authority(name), KeyPair::generate().unwrap());
         let own =
             CertificateParams::new([self.ip.clone()]).unwrap().signed_by(&key, &issuer).unwrap();
@@ -56,7 +56,7 @@ impl Founders {
     }
 }
 
-pub async fn logs(node: &Node, words: &str) {
+pub(crate) async fn logs(node: &Node, words: &str) {
     eventually(words, async || node.log().find(words)).await;
 }
 

@@ -10,7 +10,7 @@ use crate::proto::*;
 use crate::users::text;
 
 impl Client {
-    pub async fn members(&self) -> Vec<Member> {
+    pub(crate) async fn members(&self) -> Vec<Member> {
         let list = async || {
             self.call::<MemberListResponse>(
                 "Cluster/MemberList",
@@ -22,20 +22,20 @@ impl Client {
         eventually("a list", list).await.members
     }
 
-    pub async fn add(&self, url: &str, is_learner: bool) -> Result<u64, Failure> {
+    pub(crate) async fn add(&self, url: &str, is_learner: bool) -> Result<u64, Failure> {
         let request = MemberAddRequest { peer_ur_ls: vec![url.into()], is_learner };
         Ok(self.call::<MemberAddResponse>("Cluster/MemberAdd", request).await?.member.unwrap().id)
     }
 
     /// Repeats a change until it is done, or is refused with `done`.
-    pub async fn change(&self, method: &str, id: u64, done: &str) {
+    pub(crate) async fn change(&self, method: &str, id: u64, done: &str) {
         let attempt = async || {
             ["ok", done].contains(&&*text(self.run(method, MemberId { id }).await)).then_some(())
         };
         eventually(method, attempt).await;
     }
 
-    pub async fn votes_as(&self) -> u64 {
+    pub(crate) async fn votes_as(&self) -> u64 {
         let status = async || {
             self.call::<StatusResponse>("Maintenance/Status", Empty {})
                 .await

@@ -14,7 +14,7 @@ use crate::users::{CHEAP, text};
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
-pub fn authority(name: &str) -> Authority {
+pub(crate) fn authority(name: &str) -> Authority {
     let mut parameters = CertificateParams::default();
     parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     parameters.distinguished_name.push(DnType::CommonName, name);
@@ -23,7 +23,7 @@ pub fn authority(name: &str) -> Authority {
 
 type Issued = (rcgen::Certificate, KeyPair);
 
-pub fn issue(authority: &Authority) -> Issued {
+pub(crate) fn issue(authority: &Authority) -> Issued {
     issue_to("someone", authority)
 }
 

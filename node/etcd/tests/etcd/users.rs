@@ -12,14 +12,14 @@ use crate::proto::request_op::Request;
 use crate::proto::watch_request::RequestUnion;
 use crate::proto::*;
 
-pub const CHEAP: &str = "--bcrypt-cost=4";
+pub(crate) const CHEAP: &str = "--bcrypt-cost=4";
 
 impl Client {
-    pub async fn run(&self, method: &str, request: impl Message) -> Result<(), Failure> {
+    pub(crate) async fn run(&self, method: &str, request: impl Message) -> Result<(), Failure> {
         self.call::<Empty>(method, request).await.map(drop)
     }
 
-    pub async fn login(&self, name: &str, password: &str) -> Result<Client, Failure> {
+    pub(crate) async fn login(&self, name: &str, password: &str) -> Result<Client, Failure> {
         let request = AuthenticateRequest { name: name.into(), password: password.into() };
         let AuthenticateResponse { token, .. } = self.call("Auth/Authenticate", request).await?;
         Ok(Client { token: Some(token), ..self.clone() })
@@ -30,7 +30,7 @@ impl Client {
     }
 
     /// Adds root, and the user `a` whose role `a` may read and write `a/`. Each password is `pw`.
-    pub async fn enable_users(&self) {
+    pub(crate) async fn enable_users(&self) {
         self.run("Auth/RoleAdd", AuthName { name: "a".into() }).await.unwrap();
         self.permit(Type::Readwrite, "a/", "a0").await;
         for name in ["root", "a"] {
@@ -59,7 +59,7 @@ impl Client {
     }
 }
 
-pub fn text<T>(result: Result<T, Failure>) -> String {
+pub(crate) fn text<T>(result: Result<T, Failure>) -> String {
     result.map_or_else(|(_, text)| text.replace("etcdserver: ", ""), |_| "ok".into())
 }
 

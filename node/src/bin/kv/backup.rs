@@ -28,7 +28,7 @@ use std::os::fd::AsFd;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub use restore::Continuation;
+pub(crate) use restore::Continuation;
 
 /// The number of times that a backup is started again because a node lost the copy that was being read.
 const ATTEMPTS_MAX: usize = 5;
@@ -45,7 +45,7 @@ struct Copied {
 
 impl Kv {
     /// Writes all pairs of the cluster to a new file.
-    pub fn backup(&mut self, file: &Path) -> Result<Report, Stop> {
+    pub(crate) fn backup(&mut self, file: &Path) -> Result<Report, Stop> {
         for _ in 0..ATTEMPTS_MAX {
             if let Some(report) = self.write_backup(Writer::create(file).map_err(Stop::failed)?)? {
                 return Ok(report);
@@ -56,7 +56,7 @@ impl Kv {
 
     /// Writes all pairs of the cluster to standard output. There is only one attempt, because a pipe
     /// cannot start again.
-    pub fn backup_to_output(&mut self) -> Result<Report, Stop> {
+    pub(crate) fn backup_to_output(&mut self) -> Result<Report, Stop> {
         let writer = Writer::of_stream(stream(io::stdout())?, Path::new("standard output"));
         self.write_backup(writer)?.ok_or_else(|| {
             Stop::failed(

@@ -58,7 +58,7 @@ enum Step {
 
 impl Kv {
     /// Runs the commands on standard input. Returns the exit code.
-    pub fn console(&mut self, options: &KvOptions, keep_going: bool) -> Result<u8, Stop> {
+    pub(crate) fn console(&mut self, options: &KvOptions, keep_going: bool) -> Result<u8, Stop> {
         match io::stdin().is_terminal() {
             true => self.run_typed(options.json),
             false => self.run_piped(options.json, keep_going),

@@ -10,7 +10,7 @@ use super::status::{NoStatus, Statuses};
 
 /// Returns what an operator must know about the encryption at a node; empty if it has one secret, and
 /// receives nothing else.
-pub fn lines(node: NodeId, status: &Status) -> String {
+pub(crate) fn lines(node: NodeId, status: &Status) -> String {
     let encryption = &status.encryption;
     let secrets = &encryption.secrets;
     let senders = |kind: &Datagrams| {
@@ -43,7 +43,7 @@ pub fn lines(node: NodeId, status: &Status) -> String {
 
 /// Returns a line with the secrets of each node if they differ, or if only some nodes lack that of this client;
 /// otherwise nothing.
-pub fn differences(statuses: &Statuses) -> String {
+pub(crate) fn differences(statuses: &Statuses) -> String {
     let of_node = |(node, status): (&NodeId, &Result<Status, NoStatus>)| {
         let secrets = &status.as_ref().ok()?.encryption.secrets;
         Some((*node, secrets.iter().map(|name| word(name)).collect::<BTreeSet<String>>()))

@@ -21,13 +21,13 @@ use super::{FAILED, Kv, OK, Stop, complain, no_reply};
 /// The largest number of groups that a message names.
 const NAMED_MAX: usize = 8;
 
-pub const NO_ROOM: &str = "a node has no room; delete keys, or see the logs of the nodes";
+pub(crate) const NO_ROOM: &str = "a node has no room; delete keys, or see the logs of the nodes";
 
 const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Kv {
     /// Reads a key in all groups at the same time, and prints the result. Returns the exit code.
-    pub fn health(&self, json: bool) -> Result<u8, Stop> {
+    pub(crate) fn health(&self, json: bool) -> Result<u8, Stop> {
         let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), self.timeout)?;
         let keys = key_of_each_group(self.client.table(), self.cluster.limits.key_bytes);
         keys.iter().for_each(|(group, key)| pipeline.submit(group.0.into(), Request::Get { key }));

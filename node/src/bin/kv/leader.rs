@@ -17,7 +17,11 @@ const PAUSE: Duration = Duration::from_millis(10);
 
 impl Kv {
     /// Lets a node lead one group, or all groups of which it is a member.
-    pub fn move_leader(&mut self, node: NodeId, group: Option<GroupId>) -> Result<Report, Stop> {
+    pub(crate) fn move_leader(
+        &mut self,
+        node: NodeId,
+        group: Option<GroupId>,
+    ) -> Result<Report, Stop> {
         let members = self.find(node)?;
         // After an interrupted removal, the node may still be a member of the given group.
         if group.is_none() && !members.contains(&node) {
@@ -43,7 +47,7 @@ impl Kv {
     }
 
     /// Lets other nodes lead all groups of a node.
-    pub fn drain(&mut self, node: NodeId) -> Result<Report, Stop> {
+    pub(crate) fn drain(&mut self, node: NodeId) -> Result<Report, Stop> {
         self.find(node)?;
         let left = self.hand_over(node, self.groups_of(node), None)?;
         match left.first() {
@@ -59,7 +63,7 @@ impl Kv {
     }
 
     /// Returns the groups of which a node is a member. One that joined later is a member of all.
-    pub fn groups_of(&self, node: NodeId) -> Vec<GroupId> {
+    pub(crate) fn groups_of(&self, node: NodeId) -> Vec<GroupId> {
         let table = self.client.table();
         match self.cluster.is_founder(node) {
             true => table.groups_of(node).collect(),

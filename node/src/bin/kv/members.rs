@@ -43,7 +43,7 @@ const REPORT_PAUSE: Duration = Duration::from_secs(1);
 impl Kv {
     /// Finds the current members, also those that joined later, which the cluster file need not name. If no
     /// node replies, returns the nodes in the file.
-    pub fn find_members(&mut self) -> Result<Vec<NodeId>, Stop> {
+    pub(crate) fn find_members(&mut self) -> Result<Vec<NodeId>, Stop> {
         let mut operator = Operator::new(self);
         let views = operator.ask(GroupId(0))?;
         let has_one_list = operator.check_layout().is_ok();
@@ -64,7 +64,7 @@ impl Kv {
     /// Finds the current address of a node. The cluster file need not contain it, or may have one from
     /// which the node has moved. Returns the result of [`Kv::find_members`]. Fails if the cluster has no
     /// such node.
-    pub fn find(&mut self, node: NodeId) -> Result<Vec<NodeId>, Stop> {
+    pub(crate) fn find(&mut self, node: NodeId) -> Result<Vec<NodeId>, Stop> {
         let members = self.find_members()?;
         let mut operator = Operator::new(self);
         // After an interrupted removal, only the last groups list the node.
@@ -80,7 +80,11 @@ impl Kv {
 }
 
 /// Runs a command of `kv member`. `start_timeout`: the longest wait for the start of a new disk.
-pub fn run(command: &MemberCommand, start_timeout: Duration, kv: &Kv) -> Result<Report, Stop> {
+pub(crate) fn run(
+    command: &MemberCommand,
+    start_timeout: Duration,
+    kv: &Kv,
+) -> Result<Report, Stop> {
     let groups: Vec<GroupId> = kv.client.table().groups().collect();
     let mut operator = Operator::new(kv);
     if matches!(command, MemberCommand::Add { .. } | MemberCommand::Replace { .. }) {

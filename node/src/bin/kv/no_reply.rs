@@ -12,7 +12,7 @@ const NAMED_MAX: usize = 8;
 impl Kv {
     /// Prints one of the texts below beside a JSON result, which has no field for it. Only once: a
     /// program that keeps `kv` open may never read standard error, whose pipe would fill.
-    pub fn complain_once(&self, text: String) {
+    pub(crate) fn complain_once(&self, text: String) {
         if !self.has_complained.replace(true) {
             complain(text);
         }
@@ -20,7 +20,7 @@ impl Kv {
 }
 
 /// Returns the text for a request that any leader could have served.
-pub fn of_leader(cluster: &Cluster) -> String {
+pub(crate) fn of_leader(cluster: &Cluster) -> String {
     format!(
         "tried {}; check that a majority of the nodes runs, or all in a new cluster, and that {} has \
          their addresses; see: kv status",
@@ -30,7 +30,7 @@ pub fn of_leader(cluster: &Cluster) -> String {
 }
 
 /// Returns the text for requests to these nodes, which `cluster` must have.
-pub fn of_nodes(cluster: &Cluster, ids: &[NodeId]) -> String {
+pub(crate) fn of_nodes(cluster: &Cluster, ids: &[NodeId]) -> String {
     format!(
         "tried {}; check that a node runs at each address, and that UDP reaches it",
         listed(cluster.all_nodes().filter(|node| ids.contains(&node.id)))
@@ -38,7 +38,7 @@ pub fn of_nodes(cluster: &Cluster, ids: &[NodeId]) -> String {
 }
 
 /// Returns the nodes with their addresses, as in "n1 at 10.0.0.1:7001, n2 at 10.0.0.2:7001".
-pub fn listed<'a>(nodes: impl Iterator<Item = &'a Node>) -> String {
+pub(crate) fn listed<'a>(nodes: impl Iterator<Item = &'a Node>) -> String {
     let mut names = Vec::from_iter(nodes.map(|Node { id, address }| {
         if is_unresolved(*address) {
             format!("{id} (its host name does not resolve)")

@@ -12,14 +12,14 @@ use serde_json::{Value, json};
 use super::health::NO_ROOM;
 
 /// The status of each node as it sent it, or why it is unknown.
-pub type Replies = BTreeMap<NodeId, Result<Value, NoStatus>>;
+pub(crate) type Replies = BTreeMap<NodeId, Result<Value, NoStatus>>;
 
 /// The same, as far as this release understands it.
-pub type Statuses = BTreeMap<NodeId, Result<Status, NoStatus>>;
+pub(crate) type Statuses = BTreeMap<NodeId, Result<Status, NoStatus>>;
 
 /// The reason why the status of a node is unknown.
 #[derive(Clone)]
-pub enum NoStatus {
+pub(crate) enum NoStatus {
     Failed(Failure),
     Unanswered(Cause),
     NotJson(String),
@@ -28,7 +28,7 @@ pub enum NoStatus {
 
 impl NoStatus {
     /// Whether the node refuses the secret of this client.
-    pub fn has_other_secret(&self) -> bool {
+    pub(crate) fn has_other_secret(&self) -> bool {
         match self {
             NoStatus::Unanswered(cause) | NoStatus::Failed(Failure::NotSent(cause)) => {
                 *cause == Cause::Refused(Mismatch::Secret)
@@ -53,7 +53,7 @@ impl fmt::Display for NoStatus {
 const GROUPS_MAX: usize = 16;
 
 /// Returns one JSON object per line for each node, as the node sent it.
-pub fn lines(statuses: &Replies) -> String {
+pub(crate) fn lines(statuses: &Replies) -> String {
     let line = |(node, status): (&NodeId, &Result<Value, NoStatus>)| match status {
         Ok(status) => format!("{status}\n"),
         Err(why) => {
@@ -72,7 +72,7 @@ fn parsed(replies: &Replies) -> Statuses {
 }
 
 /// Returns a table with a line for each node and a line for each group.
-pub fn table(replies: &Replies) -> String {
+pub(crate) fn table(replies: &Replies) -> String {
     let statuses = &parsed(replies);
     let titles = "node|up|boot|leading|clients|received|sent|log size|syncs|p50/p99/max ms|dropped";
     let mut rows = vec![titles.split('|').map(str::to_owned).collect()];
@@ -265,7 +265,7 @@ fn of_groups(groups: &[&Group]) -> String {
     format!("\n{}", aligned(&rows))
 }
 
-pub fn aligned(rows: &[Vec<String>]) -> String {
+pub(crate) fn aligned(rows: &[Vec<String>]) -> String {
     quorate_terminal::aligned(rows, &[]).join("\n") + "\n"
 }
 
@@ -280,7 +280,7 @@ fn time(seconds: u64) -> String {
 }
 
 /// Formats a number of bytes.
-pub fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     match bytes {
         0..10_000 => format!("{bytes} B"),
         10_000..10_000_000 => format!("{} kB", bytes / 1_000),

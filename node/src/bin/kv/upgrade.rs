@@ -8,7 +8,7 @@ use super::{Kv, Report, Stop};
 
 impl Kv {
     /// Raises the level, unless that was done before. `history_bytes`: none for the default.
-    pub fn upgrade(&self, history_bytes: Option<u64>) -> Result<Report, Stop> {
+    pub(crate) fn upgrade(&self, history_bytes: Option<u64>) -> Result<Report, Stop> {
         let (revision, is_raised) = self.reach_level_2(history_bytes.unwrap_or(HISTORY_BYTES))?;
         let text = match (is_raised, history_bytes) {
             (true, _) => "the cluster is at level 2; there is no way back to level 1",
@@ -22,7 +22,7 @@ impl Kv {
     }
 
     /// Returns the revision at level 2, and whether the cluster was at level 1 before.
-    pub fn reach_level_2(&self, history_bytes: u64) -> Result<(Revision, bool), Stop> {
+    pub(crate) fn reach_level_2(&self, history_bytes: u64) -> Result<(Revision, bool), Stop> {
         self.check_one_group()?;
         if let Some(revision) = self.revision()? {
             return Ok((revision, false));
@@ -40,7 +40,7 @@ impl Kv {
     }
 
     /// Fails if the cluster can never have level 2.
-    pub fn check_one_group(&self) -> Result<(), Stop> {
+    pub(crate) fn check_one_group(&self) -> Result<(), Stop> {
         match self.cluster.group_count {
             1 => Ok(()),
             count => Err(Stop::refused(format!(
@@ -51,7 +51,7 @@ impl Kv {
     }
 
     /// Returns the current revision of the cluster; none at level 1.
-    pub fn revision(&self) -> Result<Option<Revision>, Stop> {
+    pub(crate) fn revision(&self) -> Result<Option<Revision>, Stop> {
         if self.cluster.group_count > 1 {
             return Ok(None);
         }
@@ -64,12 +64,12 @@ impl Kv {
     }
 
     /// Creates a client for the commands of level 2.
-    pub fn proposer(&self) -> Result<Proposer, Stop> {
+    pub(crate) fn proposer(&self) -> Result<Proposer, Stop> {
         Ok(Proposer::connect(&self.cluster, self.secret.as_ref(), self.timeout)?)
     }
 
     /// Waits for the next tag and result of `proposer`, which must have a request in flight.
-    pub fn finished(&self, proposer: &mut Proposer) -> (u64, Result<Receipt, Unfinished>) {
+    pub(crate) fn finished(&self, proposer: &mut Proposer) -> (u64, Result<Receipt, Unfinished>) {
         loop {
             if let Some(finished) = proposer.poll(self.timeout) {
                 return finished;

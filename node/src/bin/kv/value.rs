@@ -15,7 +15,7 @@ use node::command_line::is_stream;
 
 /// Reads a value from a file or from standard input. Stops one byte after `bytes_max`: then the
 /// client refuses the value, and an endless input does not fill the memory.
-pub fn read(file: &Path, bytes_max: usize) -> Result<Vec<u8>, Stop> {
+pub(crate) fn read(file: &Path, bytes_max: usize) -> Result<Vec<u8>, Stop> {
     let (mut value, limit) = (Vec::new(), bytes_max as u64 + 1);
     let read = match is_stream(file) {
         true => io::stdin().take(limit).read_to_end(&mut value),
@@ -31,7 +31,7 @@ pub fn read(file: &Path, bytes_max: usize) -> Result<Vec<u8>, Stop> {
 
 /// Whether a request with this key and these values has failed because of the size of the stored value.
 /// Only etcd's API writes such values.
-pub fn is_stored_too_large<T>(
+pub(crate) fn is_stored_too_large<T>(
     outcome: &Outcome<T>,
     limits: &Limits,
     key: &OsStr,
@@ -42,7 +42,7 @@ pub fn is_stored_too_large<T>(
 }
 
 /// Returns the failure for such a value. `command`: the command of etcdctl that can handle it.
-pub fn too_large(command: &str) -> Stop {
+pub(crate) fn too_large(command: &str) -> Stop {
     Stop::failed(format!(
         "too large: the key has a value of more than {PAIR_BYTES_MAX} bytes, the limit of kv; use: \
          etcdctl {command}"

@@ -32,7 +32,7 @@ pub(super) struct Loading {
 }
 
 impl Loading {
-    pub fn new(round_bytes: u64) -> Loading {
+    pub(super) fn new(round_bytes: u64) -> Loading {
         Loading {
             reply_bytes: 0,
             round_bytes,
@@ -47,7 +47,7 @@ impl Loading {
 
 impl Groups {
     /// Returns the size of the reply, if the message is a pull. `wanted_bytes`: what its link can take.
-    pub fn grant_reply(&mut self, envelope: &Envelope, wanted_bytes: usize) -> usize {
+    pub(crate) fn grant_reply(&mut self, envelope: &Envelope, wanted_bytes: usize) -> usize {
         let size_bytes = wanted_bytes.min(REPLY_BYTES_MAX - self.loading.reply_bytes);
         if matches!(envelope.message, Message::Pull { .. } | Message::SnapshotPull { .. }) {
             self.loading.reply_bytes += size_bytes;

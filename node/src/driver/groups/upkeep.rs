@@ -48,7 +48,12 @@ pub(super) struct Upkeep {
 }
 
 impl Upkeep {
-    pub fn new(space: Space, shortages: Shortages, settings: &Settings, now: Instant) -> Upkeep {
+    pub(super) fn new(
+        space: Space,
+        shortages: Shortages,
+        settings: &Settings,
+        now: Instant,
+    ) -> Upkeep {
         let Settings { memory_bytes, reserve_bytes, .. } = *settings;
         let measured = Load::default();
         let budget = Budget { memory_bytes, reserve_bytes, volume: Volume::UNLIMITED, measured };
@@ -68,7 +73,7 @@ impl Upkeep {
         }
     }
 
-    pub fn check_soon(&mut self, now: Instant) {
+    pub(crate) fn check_soon(&mut self, now: Instant) {
         self.due = Some(now);
     }
 }
@@ -99,7 +104,7 @@ impl Groups {
     }
 
     /// The size of all records that were written to the log since the start.
-    pub fn written_bytes(&self) -> u64 {
+    pub(crate) fn written_bytes(&self) -> u64 {
         self.log.total_bytes()
     }
 

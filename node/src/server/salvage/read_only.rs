@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// The file system of the machine, which refuses all changes. Syncs do nothing: a backup does not
 /// depend on the files that it was made from.
 #[derive(Clone, Copy)]
-pub struct ReadOnly;
+pub(super) struct ReadOnly;
 
 fn refuse<T>() -> io::Result<T> {
     Err(io::Error::other("salvage must not change a data directory"))

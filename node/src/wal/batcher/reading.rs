@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::path::Path;
 
 /// Returns a part of a file.
-pub type ReadPart<'a> = &'a mut dyn FnMut(&Path, Range<u64>) -> io::Result<Vec<u8>>;
+pub(super) type ReadPart<'a> = &'a mut dyn FnMut(&Path, Range<u64>) -> io::Result<Vec<u8>>;
 
 impl Batcher {
     /// Records where batches were written. Before any read, the caller must pass all commits so far: a copy
@@ -28,7 +28,7 @@ impl Batcher {
     }
 
     /// Unloads the entries of a group before `end`, as far as they can be read. Returns that end.
-    pub fn unload(&mut self, id: GroupId, end: Index) -> Index {
+    pub(crate) fn unload(&mut self, id: GroupId, end: Index) -> Index {
         let unlocated =
             self.unlocated.iter().filter(|(group, written, _)| *group == id && !written.is_copy);
         let end = unlocated.map(|(_, written, _)| written.from).fold(end, Index::min);

@@ -29,7 +29,7 @@ impl Batcher {
     }
 
     /// Whether copies wait for room.
-    pub fn copies_wait(&self) -> bool {
+    pub(crate) fn copies_wait(&self) -> bool {
         self.copies_wait
     }
 

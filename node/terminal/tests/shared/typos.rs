@@ -11,7 +11,7 @@ use quorate_terminal::usage::{self, DASHED_OPERAND, Guess, SURPLUS};
 const UNRELATED: [&str; 6] = ["banana", "elk", "weather", "quickly", "elephant", "illustration"];
 
 /// Checks a typo of each flag and command, unrelated words, wrong values, and the table of guesses.
-pub fn check(mut grammar: Command, guesses: &[Guess]) {
+pub(crate) fn check(mut grammar: Command, guesses: &[Guess]) {
     let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().expect("SEED is a number"));
     eprintln!("SEED={seed}");
     let mut random = fastrand::Rng::with_seed(seed);
@@ -32,7 +32,7 @@ pub fn check(mut grammar: Command, guesses: &[Guess]) {
 }
 
 /// Checks the tip for each line, which lacks the name of the program. An empty tip stands for none.
-pub fn check_tips(grammar: Command, guesses: &[Guess], cases: &[(&str, &str)]) {
+pub(crate) fn check_tips(grammar: Command, guesses: &[Guess], cases: &[(&str, &str)]) {
     let mut program = Program { grammar, guesses };
     for (line, expected) in cases {
         let error = program.error(line);

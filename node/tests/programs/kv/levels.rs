@@ -12,21 +12,21 @@ use super::{Process, cluster, cluster_of_groups, kv, launch, ran, serving, start
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Runs a command that must succeed. Returns its JSON.
-pub fn succeeded(dir: &Path, words: &[&str]) -> Value {
+pub(super) fn succeeded(dir: &Path, words: &[&str]) -> Value {
     let (code, text, error) = ran(kv(dir, &[&["--json", "--timeout-ms", "60000"], words].concat()));
     assert_eq!(code, Some(0), "{words:?}: {text}{error}");
     serde_json::from_str(&text).expect("one object")
 }
 
 /// Starts the only node of a cluster, and raises it to level 2.
-pub fn upgraded(dir: &Path) -> Process {
+pub(super) fn upgraded(dir: &Path) -> Process {
     let node = serving(dir);
     succeeded(dir, &["upgrade"]);
     node
 }
 
 /// Runs an operation of level 2.
-pub fn propose(dir: &Path, operation: &Operation<'_>) -> Receipt {
+pub(super) fn propose(dir: &Path, operation: &Operation<'_>) -> Receipt {
     let (cluster, secret) = Cluster::load(&dir.join("cluster.json")).expect("it is valid");
     let mut proposer = Proposer::connect(&cluster, secret.as_ref(), PATIENCE).expect("a socket");
     let mut encoded = Vec::new();
@@ -36,7 +36,7 @@ pub fn propose(dir: &Path, operation: &Operation<'_>) -> Receipt {
 }
 
 /// Writes a key as etcd's API does.
-pub fn put(dir: &Path, key: &[u8], value: &[u8], lease: LeaseId) -> Receipt {
+pub(super) fn put(dir: &Path, key: &[u8], value: &[u8], lease: LeaseId) -> Receipt {
     let put = Step::Put(Put { key, value, lease, ..Put::default() });
     let receipt = propose(dir, &Operation::Txn(Txn::of(put)));
     assert_eq!(receipt.result, Ok(true));

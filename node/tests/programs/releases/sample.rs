@@ -11,33 +11,33 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 /// The files of a cluster, in a temporary directory and with free ports.
-pub struct Sample(TempDir);
+pub(crate) struct Sample(TempDir);
 
 fn dir_of(release: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(release)
 }
 
 /// Returns the content of a file in the directory of a release.
-pub fn pinned(release: &str, name: &str) -> String {
+pub(crate) fn pinned(release: &str, name: &str) -> String {
     fs::read_to_string(dir_of(release).join(name)).expect("it is in the repository")
 }
 
 /// Returns all that a program printed.
-pub fn text(output: &Output) -> String {
+pub(crate) fn text(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
 impl Sample {
-    pub fn of(release: &str) -> Sample {
+    pub(crate) fn of(release: &str) -> Sample {
         Sample(fixture::copy_of_cluster(&dir_of(release).join("cluster")))
     }
 
-    pub fn path(&self, name: &str) -> PathBuf {
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
 
     /// Returns the name, size and checksum of each file in a directory.
-    pub fn files(&self, dir: &str) -> BTreeMap<PathBuf, (usize, u32)> {
+    pub(crate) fn files(&self, dir: &str) -> BTreeMap<PathBuf, (usize, u32)> {
         let entries = fs::read_dir(self.path(dir)).expect("a directory");
         let describe = |path: PathBuf| {
             let bytes = fs::read(&path).expect("a file");
@@ -47,26 +47,26 @@ impl Sample {
     }
 
     /// Returns a command that runs in this directory. `words`: its arguments, separated by spaces.
-    pub fn command(&self, program: impl AsRef<Path>, words: &str) -> Command {
+    pub(crate) fn command(&self, program: impl AsRef<Path>, words: &str) -> Command {
         let mut command = Command::new(program.as_ref());
         command.args(words.split(' ')).current_dir(self.0.path()).stdin(Stdio::null());
         command
     }
 
-    pub fn node(&self, words: &str) -> Command {
+    pub(crate) fn node(&self, words: &str) -> Command {
         self.command(env!("CARGO_BIN_EXE_quorate-node"), words)
     }
 
-    pub fn kv(&self, words: &str) -> Command {
+    pub(crate) fn kv(&self, words: &str) -> Command {
         self.command(env!("CARGO_BIN_EXE_kv"), &format!("--timeout-ms 60000 {words}"))
     }
 
-    pub fn start(&self, id: u16) -> Process {
+    pub(crate) fn start(&self, id: u16) -> Process {
         Process::start(&mut self.node(&format!("--id {id} --cluster cluster.json --data n{id}")))
     }
 
     /// Salvages these directories into the backup `saved`.
-    pub fn salvage(&self, dirs: &[&str]) -> Output {
+    pub(crate) fn salvage(&self, dirs: &[&str]) -> Output {
         fs::write(self.path("typed"), "fixture\n").expect("it is ours");
         let mut salvage =
             self.node(&format!("salvage --to saved --data {}", dirs.join(" --data ")));
@@ -82,7 +82,7 @@ impl Sample {
     }
 
     /// Checks that the running nodes have the keys of the release, and accept a write.
-    pub fn assert_serves_all_keys(&self) {
+    pub(crate) fn assert_serves_all_keys(&self) {
         let (cluster, secret) = Cluster::load(&self.path("cluster.json")).expect("it is valid");
         let client = Client::connect(&cluster, secret.as_ref(), Duration::from_secs(60));
         let mut client = client.expect("a socket");
@@ -96,7 +96,7 @@ impl Sample {
     }
 
     /// Checks that a backup has exactly the keys of the release.
-    pub fn assert_backup_has_all_keys(&self, name: &str) {
+    pub(crate) fn assert_backup_has_all_keys(&self, name: &str) {
         let mut found = BTreeMap::new();
         let add = |key: &[u8], value: &[u8]| _ = found.insert(key.to_vec(), value.to_vec());
         backup::Reader::verify(&self.path(name), add).expect("it is complete");

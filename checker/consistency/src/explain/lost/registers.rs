@@ -19,7 +19,7 @@ use crate::history::{Action, History, KeyHistory, Operation, Rank, Seen, Value};
 use crate::linearizability::spec::{observed, written};
 
 /// Returns the value of `newer` if it was lost. `offending`: an operation that found an older value.
-pub fn lost_value(
+pub(crate) fn lost_value(
     history: &History,
     key: &KeyHistory,
     offending: &Operation,

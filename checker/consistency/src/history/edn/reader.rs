@@ -31,12 +31,12 @@ const NESTED_MAX: usize = 64;
 
 impl<'a> Reader<'a> {
     /// Reads the next value.
-    pub fn value(&mut self) -> Result<Datum<'a>, Wrong> {
+    pub(super) fn value(&mut self) -> Result<Datum<'a>, Wrong> {
         self.nested(NESTED_MAX)
     }
 
     /// Reads the next value, which must be a map or a record, and returns its fields.
-    pub fn record(&mut self) -> Result<Fields<'a>, Wrong> {
+    pub(super) fn record(&mut self) -> Result<Fields<'a>, Wrong> {
         self.skip_space(NESTED_MAX)?;
         while self.rest.starts_with('#') && !self.rest.starts_with("#{") {
             self.tag()?;

@@ -23,7 +23,7 @@ pub(in super::super) struct Statuses {
 
 impl Statuses {
     /// Whether the field holds arguments or results, so that `failed` is one of these, too.
-    pub fn are_values(&self) -> bool {
+    pub(crate) fn are_values(&self) -> bool {
         self.has_other_word && !self.has_ok
     }
 }
@@ -31,7 +31,7 @@ impl Statuses {
 impl Maps {
     /// As [`Maps::convert`], with events as [`calls::event`] makes them. `is_indeterminate`: whether the
     /// format has shown that the outcome of this record is unknown.
-    pub fn convert_for_model<'a>(
+    pub(crate) fn convert_for_model<'a>(
         &mut self,
         arena: &'a Arena,
         line: u64,

@@ -24,19 +24,19 @@ pub(super) struct Found<'a> {
 }
 
 impl<'a> Found<'a> {
-    pub fn has(&self, role: Role) -> bool {
+    pub(super) fn has(&self, role: Role) -> bool {
         self.known[role as usize].is_some()
     }
 
-    pub fn get(&self, role: Role) -> Datum<'a> {
+    pub(super) fn get(&self, role: Role) -> Datum<'a> {
         self.known[role as usize].map_or(Datum::Nil, |(_, _, datum)| datum)
     }
 
-    pub fn is_fault(&self) -> bool {
+    pub(super) fn is_fault(&self) -> bool {
         self.get(Role::Process).name() == Some("nemesis")
     }
 
-    pub fn looks_like_record(&self) -> bool {
+    pub(super) fn looks_like_record(&self) -> bool {
         match roles::kind(self.get(Role::Type)) {
             Some(Kind::Invoke) => false,
             Some(_) => self.has(Role::Call) && !self.has(Role::Time),
@@ -44,7 +44,7 @@ impl<'a> Found<'a> {
         }
     }
 
-    pub fn index(&self) -> Result<Option<i64>, String> {
+    pub(super) fn index(&self) -> Result<Option<i64>, String> {
         match self.get(Role::Index) {
             Datum::Nil => Ok(None),
             Datum::Int(index) => Ok(Some(index).filter(|index| *index >= 0)),
@@ -53,7 +53,12 @@ impl<'a> Found<'a> {
     }
 
     /// The time of the completion of a record with the outcome `kind`.
-    pub fn end(&self, call: Time, returned: Option<Time>, kind: Kind) -> Result<Time, String> {
+    pub(super) fn end(
+        &self,
+        call: Time,
+        returned: Option<Time>,
+        kind: Kind,
+    ) -> Result<Time, String> {
         let returned = if kind == Kind::Info { call } else { returned.unwrap_or(call) };
         if returned.unit_ns == call.unit_ns && returned < call {
             let [returned, call] = [Role::Return, Role::Call].map(|role| shown(self.get(role)));
@@ -65,7 +70,7 @@ impl<'a> Found<'a> {
         Ok(returned)
     }
 
-    pub fn time(&self, role: Role) -> Result<Option<Time>, String> {
+    pub(super) fn time(&self, role: Role) -> Result<Option<Time>, String> {
         match self.known[role as usize] {
             None | Some((_, _, Datum::Nil | Datum::String(""))) => Ok(None),
             Some((name, meaning, datum)) => {
@@ -81,7 +86,7 @@ impl<'a> Found<'a> {
     }
 
     /// Returns the event with the argument of the operation, and without time and index.
-    pub fn event(
+    pub(super) fn event(
         &self,
         arena: &'a Arena,
         process: Process,
@@ -133,24 +138,24 @@ impl<'a> Found<'a> {
     }
 
     /// The recorded name of the field with this role; empty if there is none.
-    pub fn name(&self, role: Role) -> &'a str {
+    pub(super) fn name(&self, role: Role) -> &'a str {
         self.known[role as usize].map_or("", |(name, ..)| name)
     }
 
     /// Whether a field is meant for the outcome, so that an output is always a result.
-    pub fn is_stated(&self) -> bool {
+    pub(super) fn is_stated(&self) -> bool {
         self.get(Role::Status) != Datum::Nil || self.get(Role::Success) != Datum::Nil
     }
 
     /// Removes the value of a field.
-    pub fn clear(&mut self, role: Role) {
+    pub(super) fn clear(&mut self, role: Role) {
         if let Some((_, _, datum)) = &mut self.known[role as usize] {
             *datum = Datum::Nil;
         }
     }
 
     /// Counts the field with this role among the unknown ones.
-    pub fn leave_unchecked(&mut self, role: Role) {
+    pub(super) fn leave_unchecked(&mut self, role: Role) {
         self.unknown.extend(self.known[role as usize].map(|(name, _, datum)| (name, datum)));
     }
 }

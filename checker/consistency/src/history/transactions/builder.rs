@@ -50,18 +50,23 @@ impl Numbers {
 
 impl Builder {
     /// Creates a builder for transactions on registers, whose order in real time is known.
-    pub fn of_registers() -> Builder {
+    pub(crate) fn of_registers() -> Builder {
         let transactions = Transactions { has_real_time: true, ..Transactions::default() };
         Builder { transactions, objects: Some((Objects::Registers, 1)), ..Builder::default() }
     }
 
     /// Sets the completion of the transaction that was added last.
-    pub fn set_completion(&mut self, rank: Rank) {
+    pub(crate) fn set_completion(&mut self, rank: Rank) {
         self.transactions.all.last_mut().expect("one was added").complete = rank;
     }
 
     /// Adds `event`, the next one of `process`. Fails with the reason if the event is invalid.
-    pub fn take(&mut self, at: At<'_>, event: &Event<'_>, events: &Events) -> Result<(), String> {
+    pub(crate) fn take(
+        &mut self,
+        at: At<'_>,
+        event: &Event<'_>,
+        events: &Events,
+    ) -> Result<(), String> {
         let At { process, rank, .. } = at;
         let line = events.line_of(rank).into();
         let next = self.transactions.all.len() as u32;
@@ -91,7 +96,7 @@ impl Builder {
 
     /// Adds a whole transaction whose order is known only relative to others of its process.
     /// `steps`: the line, function, key and value of each step.
-    pub fn add_unordered<'a>(
+    pub(crate) fn add_unordered<'a>(
         &mut self,
         process: u64,
         rank: Rank,
@@ -112,7 +117,7 @@ impl Builder {
 
     /// Returns all transactions. Those without a completion are indeterminate. Fails if an element
     /// was appended to a list twice.
-    pub fn into_transactions(mut self, events: &Events) -> Result<Transactions, ReadError> {
+    pub(crate) fn into_transactions(mut self, events: &Events) -> Result<Transactions, ReadError> {
         self.sort_steps();
         self.transactions.objects = self.objects.map_or(Objects::default(), |(objects, _)| objects);
         if self.transactions.objects == Objects::Lists {

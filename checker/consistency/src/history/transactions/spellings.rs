@@ -16,7 +16,7 @@ pub(super) struct Spellings {
 impl Spellings {
     /// Adds a `list` that was read of `key`. The returned access has a length in bytes until
     /// [`Self::into_lists`] is called.
-    pub fn add(&mut self, key: Key, list: &Datum<'_>) -> Access {
+    pub(super) fn add(&mut self, key: Key, list: &Datum<'_>) -> Access {
         if let Datum::Numbers(numbers) = list
             && let Some(length) = self.is_known(key, numbers)
         {
@@ -55,7 +55,7 @@ impl Spellings {
     /// Parses the longest lists that were read of each key. Other reads are prefixes of these: their
     /// lengths in `steps` are converted from bytes to elements.
     /// `keys`: the number of keys.
-    pub fn into_lists(
+    pub(super) fn into_lists(
         mut self,
         keys: usize,
         steps: &mut [Step],

@@ -37,6 +37,10 @@
 //!     is none.
 //!  3. A wider frontier, and at last the complete one.
 //!
+//! The [`engine`](crate::engine) cannot replace this search, because it knows nothing of rules 3, 4 and 6. In the
+//! benchmark `engines`, it leaves the three histories with appends and 50 clients undecided after 5 s, which take
+//! at most 0.3 s here. With repeated values, it needs 2 to 8 times the memory.
+//!
 //! The problem is NP-complete (Gibbons and Korach 1997), so some histories stay undecided: those
 //! that need an exact account of many indeterminate operations with equal values.
 

@@ -28,7 +28,7 @@ pub(super) struct Transfer {
 }
 
 impl Ledger {
-    pub fn new(opening: &BTreeMap<Account, i128>, calls: &[CallOf<Bank>]) -> Ledger {
+    pub(super) fn new(opening: &BTreeMap<Account, i128>, calls: &[CallOf<Bank>]) -> Ledger {
         let mut names = hashbrown::HashSet::<&Account>::from_iter(opening.keys());
         for call in calls {
             if let Op::Transfer { from, to, .. } = &call.op {
@@ -61,7 +61,7 @@ impl Ledger {
     }
 
     /// The result of a read, by the numbers of the accounts. Leaves out unknown accounts.
-    pub fn numbered(&self, balances: &Balances) -> Vec<i128> {
+    pub(super) fn numbered(&self, balances: &Balances) -> Vec<i128> {
         let mut numbered = vec![0; self.accounts.len()];
         for (account, balance) in balances {
             if let Ok(number) = self.accounts.binary_search(account) {
@@ -72,13 +72,13 @@ impl Ledger {
     }
 
     /// The last event of a transfer that shows when it took effect. `None` without transfers.
-    pub fn quiet_after(&self) -> Option<u64> {
+    pub(super) fn quiet_after(&self) -> Option<u64> {
         self.transfers.iter().map(|transfer| transfer.completed.unwrap_or(transfer.invoked)).max()
     }
 
     /// The balances after the transfers that completed before `start`, and the other transfers that were
     /// invoked before `end`.
-    pub fn between(&self, start: u64, end: u64) -> (Vec<i128>, Vec<&Transfer>) {
+    pub(super) fn between(&self, start: u64, end: u64) -> (Vec<i128>, Vec<&Transfer>) {
         let mut balances = self.opening.clone();
         let mut open = Vec::new();
         for transfer in self.transfers.iter().take_while(|transfer| transfer.invoked < end) {
@@ -93,7 +93,7 @@ impl Ledger {
     }
 
     /// Whether a read from `start` to `end` that is not stale can find `balances`.
-    pub fn fits(
+    pub(super) fn fits(
         &self,
         balances: &[i128],
         (start, end): (u64, u64),

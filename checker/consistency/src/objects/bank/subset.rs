@@ -80,7 +80,7 @@ pub(super) fn exists(
 }
 
 impl<'a> Effort<'a> {
-    pub fn new(bounds: &'a Bounds, deadline: Option<Instant>) -> Effort<'a> {
+    pub(super) fn new(bounds: &'a Bounds, deadline: Option<Instant>) -> Effort<'a> {
         Effort { bounds, deadline, configurations: 0, bytes: 0 }
     }
 

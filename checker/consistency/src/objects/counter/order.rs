@@ -93,7 +93,7 @@ pub(super) struct Order {
 
 impl Order {
     /// `adds`, `reads`: ordered by invocation. `None` if the tables would exceed `memory_bytes`.
-    pub fn new(adds: &[Event], reads: &[Event], memory_bytes: u64) -> Option<Order> {
+    pub(super) fn new(adds: &[Event], reads: &[Event], memory_bytes: u64) -> Option<Order> {
         let ranges = Ranges::of(adds);
         let mut spares: BTreeMap<i128, Vec<Event>> = BTreeMap::new();
         let step = |event: Event, slack| Step { event, slack, before: ranges.ended(event.start) };
@@ -133,7 +133,7 @@ impl Order {
     }
 
     /// Every call starts again from the first state.
-    pub fn search(&mut self, weights: Weights, budget: Budget) -> Outcome {
+    pub(super) fn search(&mut self, weights: Weights, budget: Budget) -> Outcome {
         let mut state = vec![0; 1 + self.spares.len()];
         let reads = self.settle(&mut state, 0, &mut |_| {});
         let mut nodes = vec![Node { state: state.into(), sum: 0, reads, parent: 0, add: 0 }];

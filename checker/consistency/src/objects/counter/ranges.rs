@@ -19,7 +19,7 @@ pub(super) struct Jump {
 }
 
 impl Ranges {
-    pub fn of(adds: &[Event]) -> Ranges {
+    pub(super) fn of(adds: &[Event]) -> Ranges {
         let sums = |moment: fn(&Event) -> u64| {
             let mut sums: Vec<_> = adds.iter().map(|add| (moment(add), sizes(add))).collect();
             sums.sort_unstable();
@@ -32,24 +32,24 @@ impl Ranges {
     }
 
     /// The adds that were invoked before `moment`.
-    pub fn started(&self, moment: u64) -> [i128; 2] {
+    pub(super) fn started(&self, moment: u64) -> [i128; 2] {
         before(&self.started, moment)
     }
 
     /// The adds that completed before `moment`.
-    pub fn ended(&self, moment: u64) -> [i128; 2] {
+    pub(super) fn ended(&self, moment: u64) -> [i128; 2] {
         before(&self.ended, moment)
     }
 
     /// By how much `read` is above the least, and below the most that the adds allow.
-    pub fn slack(&self, read: &Event) -> [i128; 2] {
+    pub(super) fn slack(&self, read: &Event) -> [i128; 2] {
         let (started, ended) = (self.started(read.end), self.ended(read.start));
         [read.number - (ended[0] - started[1]), started[0] - ended[1] - read.number]
     }
 
     /// Compares each read with the next ones, and with the later ones that have the least slack. Returns
     /// the jump that shows first. `adds`, `reads`: ordered by invocation.
-    pub fn jump(&self, adds: &[Event], reads: &[Event]) -> Option<Jump> {
+    pub(super) fn jump(&self, adds: &[Event], reads: &[Event]) -> Option<Jump> {
         let slacks: Vec<[i128; 2]> = reads.iter().map(|read| self.slack(read)).collect();
         let mut tightest: Vec<[usize; 2]> = (0..reads.len()).map(|at| [at; 2]).collect();
         for at in (1..reads.len()).rev() {

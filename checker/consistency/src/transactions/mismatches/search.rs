@@ -37,7 +37,7 @@ pub(super) struct Search<'a> {
 
 impl<'a> Search<'a> {
     /// `transactions` must keep `level` as long as their mismatches are ignored.
-    pub fn new(
+    pub(super) fn new(
         transactions: &'a Transactions,
         recorded: &'a Transactions,
         level: Level,
@@ -49,7 +49,7 @@ impl<'a> Search<'a> {
         Search { transactions, recorded, level, bounds, deadline, chosen, conflicts }
     }
 
-    pub fn run(&mut self) -> Result<Found, Unproven> {
+    pub(super) fn run(&mut self) -> Result<Found, Unproven> {
         // Each round visits each transaction.
         for _ in 0..self.bounds.configurations / self.transactions.all.len() as u64 {
             if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
@@ -76,7 +76,7 @@ impl<'a> Search<'a> {
         Ok(Found::Unknown(Some(Limit::Configurations)))
     }
 
-    pub fn bounds_left(&self) -> Bounds {
+    pub(super) fn bounds_left(&self) -> Bounds {
         let left = |deadline: Instant| deadline.saturating_duration_since(Instant::now());
         Bounds { time: self.deadline.map(left), ..self.bounds }
     }

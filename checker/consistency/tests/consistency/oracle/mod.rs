@@ -5,13 +5,13 @@ use quorate_consistency::history::{Action, Operation, Rank, Seen, Values};
 use stateright::semantics::SequentialSpec;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Key(pub Option<Vec<u8>>);
+pub(crate) struct Key(pub Option<Vec<u8>>);
 
 /// An action with the bytes of its values.
-pub type Plain = Action<Option<Vec<u8>>>;
+pub(crate) type Plain = Action<Option<Vec<u8>>>;
 
 /// Replaces the values of an operation by their bytes.
-pub fn spelt(op: &Operation, values: &Values) -> Operation<Plain> {
+pub(crate) fn spelt(op: &Operation, values: &Values) -> Operation<Plain> {
     let Operation { process, invoke, complete, action } = *op;
     let action = action.map(|&value| values.bytes(value).map(<[u8]>::to_vec));
     Operation { process, invoke, complete, action }
@@ -50,7 +50,7 @@ impl SequentialSpec for Key {
 
 /// Whether the operations that are not in the bit set `done` have a legal order from the state
 /// `key`. Tries all orders, with every subset of the indeterminate operations.
-pub fn any_order(operations: &[Operation<Plain>], done: u32, key: &Key) -> bool {
+pub(crate) fn any_order(operations: &[Operation<Plain>], done: u32, key: &Key) -> bool {
     let left = || (0..operations.len()).filter(|index| done >> index & 1 == 0);
     let first = left().map(|index| operations[index].complete).min();
     let Some(first) = first.filter(|&first| first != Rank::NEVER) else { return true };

@@ -6,7 +6,7 @@ use quorate_consistency::history::{Action, KeyHistory, Operation, Rank, Seen, Va
 
 /// Parameters of a random history.
 #[derive(Clone, Debug)]
-pub struct Shape {
+pub(crate) struct Shape {
     pub operations: usize,
     pub clients: usize,
     /// Indeterminate operations per thousand.
@@ -26,7 +26,7 @@ pub struct Shape {
 
 impl Shape {
     /// Reads, writes and compare-and-sets.
-    pub fn register(operations: usize, clients: usize) -> Shape {
+    pub(crate) fn register(operations: usize, clients: usize) -> Shape {
         Shape {
             operations,
             clients,
@@ -43,7 +43,7 @@ impl Shape {
 }
 
 /// Returns and prints the seed of a run: `SEED`, or `default`.
-pub fn seed(default: u64) -> u64 {
+pub(crate) fn seed(default: u64) -> u64 {
     let seed = std::env::var("SEED").map_or(default, |seed| seed.parse().expect("SEED: a number"));
     println!("SEED={seed}");
     seed
@@ -51,7 +51,7 @@ pub fn seed(default: u64) -> u64 {
 
 /// The number of histories that a test draws: `HISTORIES`, or `thorough` if `THOROUGH` is set, as in
 /// `slow.sh`, or else a quarter of that, for quick results after an edit.
-pub fn count(thorough: u64) -> u64 {
+pub(crate) fn count(thorough: u64) -> u64 {
     let default = if std::env::var_os("THOROUGH").is_some() { thorough } else { thorough / 4 };
     std::env::var("HISTORIES").map_or(default, |count| count.parse().expect("HISTORIES: a number"))
 }
@@ -59,7 +59,7 @@ pub fn count(thorough: u64) -> u64 {
 /// Calls `check` with one seed after another, from [`seed`] on. It returns whether the history of that
 /// seed is valid, or `None` to skip it. After [`count`] seeds, continues until each verdict has more than a
 /// twentieth of that number, because a sample of fixed size has too few by chance.
-pub fn with_both_verdicts(thorough: u64, mut check: impl FnMut(u64) -> Option<bool>) {
+pub(crate) fn with_both_verdicts(thorough: u64, mut check: impl FnMut(u64) -> Option<bool>) {
     let (first, count, mut counts) = (seed(7), count(thorough), [0; 2]);
     for round in 0..3 * count.max(100) {
         if let Some(is_valid) = check(first.wrapping_add(round)) {
@@ -107,7 +107,12 @@ struct Pending {
 }
 
 /// A linearizable history of a key with this initial value.
-pub fn legal(shape: &Shape, initial: Value, values: &mut Values, random: &mut Rng) -> KeyHistory {
+pub(crate) fn legal(
+    shape: &Shape,
+    initial: Value,
+    values: &mut Values,
+    random: &mut Rng,
+) -> KeyHistory {
     let mut operations: Vec<Operation> = Vec::with_capacity(shape.operations);
     let mut server = Server { state: initial, values };
     let mut idle: Vec<usize> = (0..shape.clients).collect();
@@ -190,7 +195,7 @@ fn draw(shape: &Shape, number: usize, server: &mut Server<'_>, random: &mut Rng)
 }
 
 /// Changes the result of an observer. Returns the index of the operation, if there is an observer.
-pub fn corrupt(history: &mut KeyHistory, random: &mut Rng) -> Option<usize> {
+pub(crate) fn corrupt(history: &mut KeyHistory, random: &mut Rng) -> Option<usize> {
     let saw = |op: &Operation| match op.action {
         Action::Read(_) | Action::Cas { .. } => !op.is_indeterminate(),
         Action::Write(_) | Action::Append(_) => false,

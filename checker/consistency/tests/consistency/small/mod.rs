@@ -10,7 +10,7 @@ mod schedules;
 
 /// A few transactions, by invocation.
 #[derive(Clone, Debug)]
-pub struct Small {
+pub(crate) struct Small {
     objects: Objects,
     transactions: Vec<Transaction>,
     spelling: Spelling,
@@ -47,7 +47,7 @@ enum Step {
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Outcome {
+pub(crate) enum Outcome {
     Committed,
     Aborted,
     Unknown,
@@ -67,7 +67,7 @@ fn write(objects: Objects, content: &mut Vec<u32>, value: u32) {
 
 impl Small {
     /// Simulates a database that has one of many faults, and returns a few transactions.
-    pub fn draw(objects: Objects, random: &mut Rng) -> Small {
+    pub(crate) fn draw(objects: Objects, random: &mut Rng) -> Small {
         let (mut transactions, mut running): (Vec<Transaction>, Vec<usize>) = (Vec::new(), vec![]);
         // All states that were committed, and where each transaction sees none but its own changes.
         let mut committed: Vec<State> = vec![State::default()];
@@ -206,7 +206,7 @@ impl Small {
     }
 
     /// Maps all values to `count` different ones.
-    pub fn repeat_values(&mut self, count: u32) {
+    pub(crate) fn repeat_values(&mut self, count: u32) {
         for step in self.transactions.iter_mut().flat_map(|transaction| &mut transaction.steps) {
             let values = match step {
                 Step::Write(_, value) => std::slice::from_mut(value),
@@ -219,7 +219,7 @@ impl Small {
     }
 
     /// Adds a transaction with a write that no transaction reads.
-    pub fn add_unread(&mut self, outcome: Outcome) {
+    pub(crate) fn add_unread(&mut self, outcome: Outcome) {
         let process = 100 + self.transactions.len();
         let steps = vec![Step::Write(0, 2_000 + process as u32)];
         let ends = self.transactions.iter().map(|transaction| transaction.completed);
@@ -229,7 +229,7 @@ impl Small {
     }
 
     /// Formats the history as a file.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let mut lines: Vec<(usize, String)> = Vec::new();
         let has_unknown = self.transactions.iter().any(|one| one.outcome == Outcome::Unknown);
         let are_sessions = self.spelling == Spelling::Sessions
@@ -288,7 +288,7 @@ impl Small {
 
     /// Whether a database of this level could have returned these results. `None` if the definition
     /// leaves this open.
-    pub fn is_possible(&self, level: Level) -> Option<bool> {
+    pub(crate) fn is_possible(&self, level: Level) -> Option<bool> {
         use Level::{ReadCommitted, ReadUncommitted, RepeatableRead};
         let are_lists = self.objects == Objects::Lists;
         match level {

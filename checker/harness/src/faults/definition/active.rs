@@ -83,7 +83,7 @@ pub(crate) struct Scene<'a> {
 
 impl ActiveFault {
     /// What the fault does to the cluster now, with these link faults.
-    pub fn effect(&self, links: &Links) -> Effect {
+    pub(crate) fn effect(&self, links: &Links) -> Effect {
         Effect::of(self.injection.state(), links)
     }
 }
@@ -107,16 +107,16 @@ impl Effect {
 
 impl Extent {
     /// Whether a link is among the named ones, or else starts or ends at one of the nodes.
-    pub fn covers(&self, link: Link) -> bool {
+    pub(crate) fn covers(&self, link: Link) -> bool {
         self.named_links.as_ref().map_or(self.has_end_of(link), |links| links.contains(&link))
     }
 
-    pub fn has_end_of(&self, link: Link) -> bool {
+    pub(crate) fn has_end_of(&self, link: Link) -> bool {
         self.nodes.iter().any(|node| link.has_end(*node))
     }
 
     /// Number of affected datagrams. `counters`: the current counters of all links.
-    pub fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
+    pub(crate) fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
         if self.is_redundant {
             return 0;
         }
@@ -128,12 +128,12 @@ impl Extent {
 }
 
 impl<'a> Others<'a> {
-    pub fn iter(self) -> impl Iterator<Item = &'a ActiveFault> {
+    pub(crate) fn iter(self) -> impl Iterator<Item = &'a ActiveFault> {
         self.0.iter().chain(self.1)
     }
 
     /// The faults of the type `T`, with their nodes.
-    pub fn of<T: Injection>(self) -> impl Iterator<Item = (&'a T, &'a [NodeId])> {
+    pub(crate) fn of<T: Injection>(self) -> impl Iterator<Item = (&'a T, &'a [NodeId])> {
         self.iter().filter_map(|other| {
             let injection: &dyn Any = &*other.injection;
             Some((injection.downcast_ref()?, &other.extent.nodes[..]))
@@ -141,51 +141,51 @@ impl<'a> Others<'a> {
     }
 
     /// Whether a fault holds the node in this way.
-    pub fn keep(self, node: NodeId, hold: Hold) -> bool {
+    pub(crate) fn keep(self, node: NodeId, hold: Hold) -> bool {
         let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
         self.iter().filter(holds).any(|other| other.extent.nodes.contains(&node))
     }
 
     /// Whether a fault cuts the link.
-    pub fn cut(self, link: Link) -> bool {
+    pub(crate) fn cut(self, link: Link) -> bool {
         self.iter().any(|other| other.extent.links.get(&link).is_some_and(|faults| faults.cut))
     }
 
     /// Whether a fault has ended the node, or may end it.
-    pub fn keep_down(self, node: NodeId) -> bool {
+    pub(crate) fn keep_down(self, node: NodeId) -> bool {
         self.keep(node, Hold::Ended) || self.keep(node, Hold::MayEnd)
     }
 
     /// Whether no fault keeps the node down or paused.
-    pub fn let_work(self, node: NodeId) -> bool {
+    pub(crate) fn let_work(self, node: NodeId) -> bool {
         !self.keep_down(node) && !self.keep(node, Hold::Paused)
     }
 }
 
 impl Scene<'_> {
     /// The time until the fault is healed.
-    pub fn left_ms(&self) -> u64 {
+    pub(crate) fn left_ms(&self) -> u64 {
         self.own.heal_ms.saturating_sub(self.now_ms)
     }
 
     /// This fault, as one that is aimed at a call to a disk.
-    pub fn crash_request(&self, kind: Kind) -> CrashRequest {
+    pub(crate) fn crash_request(&self, kind: Kind) -> CrashRequest {
         CrashRequest { kind, at_ms: self.own.at_ms, is_alone: self.others.iter().next().is_none() }
     }
 
     /// The nodes of the fault that no other fault keeps down.
-    pub fn running(&self) -> Vec<NodeId> {
+    pub(crate) fn running(&self) -> Vec<NodeId> {
         let nodes = self.own.nodes.iter().copied();
         nodes.filter(|node| !self.others.keep_down(*node)).collect()
     }
 
     /// The nodes of the fault that no other fault keeps down or paused.
-    pub fn working(&self) -> Vec<NodeId> {
+    pub(crate) fn working(&self) -> Vec<NodeId> {
         self.own.nodes.iter().copied().filter(|node| self.others.let_work(*node)).collect()
     }
 
     /// Restarts the nodes that no other fault keeps down. Continues after an error.
-    pub fn restart(&mut self) -> io::Result<()> {
+    pub(crate) fn restart(&mut self) -> io::Result<()> {
         for_all(self.running(), |node| {
             self.cluster.restart(node)?;
             // The restart must not end a pause.
@@ -197,7 +197,7 @@ impl Scene<'_> {
     }
 
     /// Pauses the nodes that work, and counts them as affected.
-    pub fn pause(&mut self) -> io::Result<()> {
+    pub(crate) fn pause(&mut self) -> io::Result<()> {
         for node in self.working() {
             self.own.affected += u64::from(reached(self.cluster.pause(node))?);
         }
@@ -205,7 +205,7 @@ impl Scene<'_> {
     }
 
     /// Resumes the nodes that no other fault has ended or keeps paused. Continues after an error.
-    pub fn resume(&mut self) -> io::Result<()> {
+    pub(crate) fn resume(&mut self) -> io::Result<()> {
         let mut nodes = self.own.nodes.clone();
         nodes.retain(|node| {
             !self.others.keep(*node, Hold::Ended) && !self.others.keep(*node, Hold::Paused)
@@ -214,7 +214,7 @@ impl Scene<'_> {
     }
 
     /// Replaces the link faults of this fault.
-    pub fn set_links(&mut self, links: Links) {
+    pub(crate) fn set_links(&mut self, links: Links) {
         let counters = self.proxy.counters();
         self.own.datagrams = self.own.datagrams(&counters);
         self.own.before = counters;
@@ -224,7 +224,7 @@ impl Scene<'_> {
     }
 
     /// Sets each link to the combination of all active faults on it.
-    pub fn apply(&self, links: &[Link]) {
+    pub(crate) fn apply(&self, links: &[Link]) {
         for link in links {
             let extents = self.others.iter().map(|other| &other.extent).chain([&*self.own]);
             let mut combined = LinkFaults::NONE;

@@ -146,7 +146,7 @@ pub(crate) enum Aims {
 
 impl Aims {
     /// Allows every target.
-    pub const fn revealing(revealing: &'static [Target]) -> Aims {
+    pub(crate) const fn revealing(revealing: &'static [Target]) -> Aims {
         Aims::Nodes { allowed: &[Leader, One, Minority, All], revealing }
     }
 }

@@ -25,7 +25,7 @@ pub(crate) enum Parameters {
 }
 
 impl Parameters {
-    pub fn fields(&self) -> Fields {
+    pub(crate) fn fields(&self) -> Fields {
         if let Json::Object(fields) = json!(self) { fields } else { Fields::new() }
     }
 }

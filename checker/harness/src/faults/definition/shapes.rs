@@ -33,7 +33,7 @@ impl Shape {
     }
 
     /// Returns the links that the first phase cuts; `None` if the shape has only one phase.
-    pub fn first_cuts(self, order: &[NodeId]) -> Option<Vec<Link>> {
+    pub(crate) fn first_cuts(self, order: &[NodeId]) -> Option<Vec<Link>> {
         (self == Shape::Constrained).then(|| links(order, |from, to| from + to == HUB))
     }
 }

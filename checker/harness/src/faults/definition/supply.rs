@@ -39,11 +39,11 @@ pub(crate) struct Bag<T> {
 }
 
 impl<T: Clone> Bag<T> {
-    pub fn new(all: Vec<T>) -> Bag<T> {
+    pub(crate) fn new(all: Vec<T>) -> Bag<T> {
         Bag { all, left: Vec::new() }
     }
 
-    pub fn draw(&mut self, random: &mut Rng) -> T {
+    pub(crate) fn draw(&mut self, random: &mut Rng) -> T {
         if self.left.is_empty() {
             self.left.clone_from(&self.all);
             random.shuffle(&mut self.left);
@@ -55,7 +55,7 @@ impl<T: Clone> Bag<T> {
 impl Bag<Target> {
     /// Creates the bag of one kind of fault. So each kind affects the leader as often as other
     /// targets.
-    pub fn of_targets(options: &Options) -> Bag<Target> {
+    pub(crate) fn of_targets(options: &Options) -> Bag<Target> {
         Bag::new(few(options.nodes.len()).into_iter().chain([Target::All]).collect())
     }
 }

@@ -143,11 +143,11 @@ pub(crate) mod numbers {
     use super::NodeId;
     use serde::{Deserialize, Deserializer, Serializer};
 
-    pub fn serialize<S: Serializer>(nodes: &[NodeId], to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(nodes: &[NodeId], to: S) -> Result<S::Ok, S::Error> {
         to.collect_seq(nodes.iter().map(|node| node.0))
     }
 
-    pub fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<NodeId>, D::Error> {
+    pub(crate) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<NodeId>, D::Error> {
         Ok(Vec::<u16>::deserialize(from)?.into_iter().map(NodeId).collect())
     }
 }

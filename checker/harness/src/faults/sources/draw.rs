@@ -71,7 +71,7 @@ pub(super) mod tests {
 
     const SEEDS: std::ops::Range<u64> = 0..50;
 
-    pub fn options(count: u16, kinds: &[Kind]) -> Options {
+    pub(crate) fn options(count: u16, kinds: &[Kind]) -> Options {
         Options {
             kinds: kinds.to_vec(),
             interval_ms: 5_000,

@@ -24,7 +24,7 @@ pub(in crate::workloads) struct Numbers {
 }
 
 impl Numbers {
-    pub fn new(keys: usize, shape: Shape) -> Numbers {
+    pub(crate) fn new(keys: usize, shape: Shape) -> Numbers {
         Numbers {
             shape,
             places: (0..keys).map(|key| (key, 0)).collect(),
@@ -34,18 +34,18 @@ impl Numbers {
     }
 
     /// A value that is unique in the run, from 0.
-    pub fn next_value(&mut self) -> u64 {
+    pub(crate) fn next_value(&mut self) -> u64 {
         self.values += 1;
         self.values - 1
     }
 
     /// The key that is in use at a place.
-    pub fn key(&self, place: usize) -> usize {
+    pub(crate) fn key(&self, place: usize) -> usize {
         self.places[place].0
     }
 
     /// Returns the key for the next write at a place, and a value that is unique for that key, from 1.
-    pub fn write(&mut self, place: usize) -> (usize, u64) {
+    pub(crate) fn write(&mut self, place: usize) -> (usize, u64) {
         if self.places[place].1 == self.shape.writes_max {
             self.places[place] = (self.next_key, 0);
             self.next_key += 1;

@@ -34,7 +34,7 @@ pub(super) struct Candidates(Vec<Vec<Candidate>>);
 
 impl Candidate {
     /// The files that its crash leaves; `None` if they are those of a kill, which is a candidate of its own.
-    pub fn state(&self) -> Option<DiskState> {
+    pub(super) fn state(&self) -> Option<DiskState> {
         let intact = &self.copy.state;
         let Some(seed) = self.crash.power_loss_seed() else { return Some(intact.clone()) };
         intact.after_power_loss(seed).or_else(|| (!self.has_kill).then(|| intact.clone()))
@@ -43,7 +43,7 @@ impl Candidate {
 
 impl Candidates {
     /// Takes the copies from the disks.
-    pub fn take(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> Candidates {
+    pub(super) fn take(context: &RunContext<'_>, plan: &DiskPlan<'_>) -> Candidates {
         let RunContext { policy, nodes, .. } = context;
         let crashes = plan.copied_crashes;
         let classes = nodes.crash_points().0.0;
@@ -102,7 +102,7 @@ impl Candidates {
     }
 
     /// Removes a candidate of the crash point with the fewest tests. `only_new`: whether it must be rare and untested.
-    pub fn pop(&mut self, request: &CopyRequest, only_new: bool) -> Option<Candidate> {
+    pub(super) fn pop(&mut self, request: &CopyRequest, only_new: bool) -> Option<Candidate> {
         loop {
             let list = self.0.iter_mut().min_by_key(|list| request.tests.get(&list[0].point))?;
             if only_new && (!list[0].is_rare || request.tests.contains_key(&list[0].point)) {

@@ -87,7 +87,7 @@ pub(crate) struct Hint {
 
 impl CopyRequest {
     /// Whether a real crash has shown the same. A system may be allowed after a power loss what it is not after a kill.
-    pub fn is_known(&self, hint: &Hint) -> bool {
+    pub(crate) fn is_known(&self, hint: &Hint) -> bool {
         [KILL, hint.crash.crash.kind]
             .iter()
             .any(|kind| self.known_symptoms.contains(&(*kind, hint.symptom.clone())))

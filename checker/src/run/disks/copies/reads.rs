@@ -25,7 +25,7 @@ pub(super) struct Reads<'a> {
 
 impl<'a> Reads<'a> {
     /// `None` if other nodes may have the data, or reads may lag.
-    pub fn of(
+    pub(super) fn of(
         context: &'a RunContext<'a>,
         settings: &'a Settings,
     ) -> io::Result<Option<Reads<'a>>> {
@@ -47,12 +47,12 @@ impl<'a> Reads<'a> {
     }
 
     /// The number of successful operations in the first `events`.
-    pub fn successes_among(&self, events: u64) -> u64 {
+    pub(crate) fn successes_among(&self, events: u64) -> u64 {
         self.first_lines(events).filter(|line| line.contains(r#""type":"ok""#)).count() as u64
     }
 
     /// Reads all keys, as if that followed the first `events` of the history. Returns what goes wrong.
-    pub fn check(&self, id: NodeId, events: u64) -> io::Result<Option<&'static str>> {
+    pub(super) fn check(&self, id: NodeId, events: u64) -> io::Result<Option<&'static str>> {
         let context = self.context;
         let file = context.history.with_extension("of-copy.jsonl");
         let start_ns = context.recorder.now_ns();

@@ -44,7 +44,7 @@ pub(super) enum Watch {
 
 impl Error {
     /// The outcome of an operation. `only_reads`: whether the call changes nothing.
-    pub fn completion(self, only_reads: bool) -> Completion {
+    pub(super) fn completion(self, only_reads: bool) -> Completion {
         match self {
             Error::NotSent(why) => Completion::NotExecuted(why),
             Error::Refused(why) if why.contains("too many requests") => {
@@ -57,19 +57,24 @@ impl Error {
         }
     }
 
-    pub fn text(self) -> String {
+    pub(super) fn text(self) -> String {
         let (Error::NotSent(why) | Error::NoReply(why) | Error::Refused(why)) = self;
         why
     }
 }
 
 impl Endpoint {
-    pub fn new(address: SocketAddr, is_grpc: bool) -> Endpoint {
+    pub(super) fn new(address: SocketAddr, is_grpc: bool) -> Endpoint {
         Endpoint { address, connection: is_grpc.then(Arc::default) }
     }
 
     /// Makes one call. `path`: that at the gateway.
-    pub fn call(&self, path: &str, request: &Json, timeout: Duration) -> Result<Json, Error> {
+    pub(super) fn call(
+        &self,
+        path: &str,
+        request: &Json,
+        timeout: Duration,
+    ) -> Result<Json, Error> {
         let deadline = Instant::now() + timeout;
         let Some(call) = self.start(path, timeout, Some(timeout)) else {
             return match http::request(self.address, "POST", path, &request.to_string(), timeout) {
@@ -87,7 +92,7 @@ impl Endpoint {
 
     /// Makes a call that has the same effect if it runs twice. Through gRPC, it sometimes gives up the first
     /// attempt. Returns also whether it did.
-    pub fn repeat(
+    pub(super) fn repeat(
         &self,
         path: &str,
         request: &Json,
@@ -112,7 +117,7 @@ impl Endpoint {
     }
 
     /// Opens a stream with these requests. `later`: the only one that may follow.
-    pub fn watch(
+    pub(super) fn watch(
         &self,
         first: &[Json],
         later: Option<&Json>,
@@ -146,7 +151,7 @@ impl Endpoint {
 }
 
 impl Watch {
-    pub fn send(&mut self, request: &Json, deadline: Instant) -> Result<(), String> {
+    pub(super) fn send(&mut self, request: &Json, deadline: Instant) -> Result<(), String> {
         let sent = match self {
             Watch::Grpc(call) => call.send(request, false, deadline),
             Watch::Gateway(stream) => stream.send(&line(request)),
@@ -155,7 +160,7 @@ impl Watch {
     }
 
     /// The next response; `None` if there is none until `deadline`. Fails at the end of the stream.
-    pub fn response(&mut self, deadline: Instant) -> Result<Option<Json>, String> {
+    pub(super) fn response(&mut self, deadline: Instant) -> Result<Option<Json>, String> {
         let stream = match self {
             Watch::Grpc(call) => {
                 let response = call.receive(deadline).map_err(Error::text)?;

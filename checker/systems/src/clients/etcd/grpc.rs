@@ -23,7 +23,7 @@ pub(super) struct Call {
 
 impl Call {
     /// Starts a call. `path`: that at the gateway. `timeout`: after which the server may end it.
-    pub fn start(
+    pub(super) fn start(
         connection: &Arc<Connection>,
         path: &str,
         timeout: Option<Duration>,
@@ -45,14 +45,14 @@ impl Call {
         Ok(Call { method, stream: connection.request(&headers)?, received: Vec::new() })
     }
 
-    pub fn send(&self, message: &Json, is_last: bool, deadline: Instant) -> io::Result<()> {
+    pub(super) fn send(&self, message: &Json, is_last: bool, deadline: Instant) -> io::Result<()> {
         let bytes = encode(self.method.request, message);
         let framed = [&[0][..], &(bytes.len() as u32).to_be_bytes(), &bytes].concat();
         self.stream.send(&framed, is_last, deadline)
     }
 
     /// Returns the next message; `None` if there is none at `deadline`. Fails after the last.
-    pub fn receive(&mut self, deadline: Instant) -> Result<Option<Json>, Error> {
+    pub(super) fn receive(&mut self, deadline: Instant) -> Result<Option<Json>, Error> {
         loop {
             if let Some((&[_, size @ ..], rest)) = self.received.split_first_chunk::<5>()
                 && let Some(bytes) = rest.get(..u32::from_be_bytes(size) as usize)

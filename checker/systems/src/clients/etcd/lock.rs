@@ -24,7 +24,7 @@ pub(super) struct Locks {
 }
 
 impl Locks {
-    pub fn new(has_fencing: bool, key_prefix: &str) -> Locks {
+    pub(super) fn new(has_fencing: bool, key_prefix: &str) -> Locks {
         let probed_key = format!("{key_prefix}lease-probe");
         Locks { has_fencing, session: None, held: None, has_repeated: false, probed_key }
     }

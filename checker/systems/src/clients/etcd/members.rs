@@ -24,7 +24,7 @@ pub(crate) struct Rejoin {
 }
 
 impl Rejoin {
-    pub fn new(own: SocketAddr, others: Vec<SocketAddr>, peer: SocketAddr) -> Rejoin {
+    pub(crate) fn new(own: SocketAddr, others: Vec<SocketAddr>, peer: SocketAddr) -> Rejoin {
         Rejoin { own, others, peer, old: None }
     }
 

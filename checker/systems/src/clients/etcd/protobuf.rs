@@ -117,7 +117,7 @@ const fn method(
 
 impl Method {
     /// Returns the method with this path at the gateway.
-    pub fn at(gateway: &str) -> &'static Method {
+    pub(super) fn at(gateway: &str) -> &'static Method {
         METHODS.iter().find(|it| it.gateway == gateway).expect("the client uses only these")
     }
 }

@@ -97,7 +97,7 @@ enum Line {
 
 impl Program {
     /// Starts a program. `timeout`: that of each operation.
-    pub fn start(
+    pub(crate) fn start(
         launch: &Launch,
         timeout: Duration,
         mistakes: Arc<Mistakes>,
@@ -115,12 +115,12 @@ impl Program {
         })
     }
 
-    pub fn state(&self) -> State {
+    pub(crate) fn state(&self) -> State {
         self.state
     }
 
     /// Performs an operation. Call it only in the state [`State::Ready`].
-    pub fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
+    pub(crate) fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         let (f, value, id) =
             (operation.function.name, operation.invoked(), FIRST_ID + self.requests);
         let request =
@@ -148,12 +148,12 @@ impl Program {
     }
 
     /// Whether the program may yet become ready, by a late reply to its first request.
-    pub fn may_catch_up(&self) -> bool {
+    pub(crate) fn may_catch_up(&self) -> bool {
         self.overdue.as_ref().is_some_and(|overdue| Instant::now() < overdue.deadline)
     }
 
     /// Takes the late reply to the first request, if it has arrived. The operation stays indeterminate.
-    pub fn catch_up(&mut self) {
+    pub(crate) fn catch_up(&mut self) {
         let Some(overdue) = self.overdue.take() else { return };
         let output = self.process.next(Instant::now());
         match output.and_then(|output| output.map(|output| self.line_in(output)).transpose()) {

@@ -65,12 +65,12 @@ impl Programs {
 }
 
 impl Pool {
-    pub fn new(do_programs_reconnect: bool) -> Pool {
+    pub(crate) fn new(do_programs_reconnect: bool) -> Pool {
         Pool { programs: Arc::default(), do_programs_reconnect }
     }
 
     /// Whether a program for `node` waits for its next operation.
-    pub fn has_idle(&self, node: NodeId) -> bool {
+    pub(crate) fn has_idle(&self, node: NodeId) -> bool {
         self.updated().idle.contains_key(&node)
     }
 
@@ -81,7 +81,7 @@ impl Pool {
     }
 
     /// Returns the program for `node`. `start`: starts one if there is none.
-    pub fn connect(
+    pub(crate) fn connect(
         &self,
         node: NodeId,
         start: impl FnOnce() -> io::Result<Program>,

@@ -73,7 +73,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub fn start(launch: &Launch) -> io::Result<Process> {
+    pub(super) fn start(launch: &Launch) -> io::Result<Process> {
         let assertion_files = launch.assertions.create_files("a client")?;
         let variables = [&launch.variables[..], &assertion_files.variables].concat();
         let launch = &Launch { variables, ..launch.clone() };
@@ -113,7 +113,7 @@ impl Process {
     }
 
     /// Sends a request. Does not block if the program has read the previous one.
-    pub fn send(&mut self, request: &Json) {
+    pub(super) fn send(&mut self, request: &Json) {
         let line = format!("{request}\n");
         self.request_bytes = line.len() as u64;
         // An error means that the program has ended, which its output shows.
@@ -121,13 +121,13 @@ impl Process {
     }
 
     /// Whether the program has begun to read the latest request.
-    pub fn has_read(&self) -> bool {
+    pub(super) fn has_read(&self) -> bool {
         !ioctl_fionread(&self.input).is_ok_and(|unread_bytes| unread_bytes >= self.request_bytes)
     }
 
     /// Returns the next output; `None` if there is none by `deadline`. Kills the program and fails
     /// as soon as the run has exceeded a budget.
-    pub fn next(&self, deadline: Instant) -> Result<Option<Output>, String> {
+    pub(super) fn next(&self, deadline: Instant) -> Result<Option<Output>, String> {
         const POLL_INTERVAL: Duration = Duration::from_millis(250);
         loop {
             if let Some(exceeded) = self.meter.exceeded() {
@@ -148,7 +148,7 @@ impl Process {
 
     /// The exit status of a program that has closed its output, and the cause of its end. The text
     /// can follow a sentence, and may be empty.
-    pub fn last_words(&mut self) -> String {
+    pub(crate) fn last_words(&mut self) -> String {
         let status = self.ending().map_or(String::new(), |ending| format!(" ({ending})"));
         let cause = self.traceback().or(self.last_error.take());
         status + &cause.map_or(String::new(), |line| format!(": {line}"))
@@ -169,7 +169,7 @@ impl Process {
     }
 
     /// Copies new standard error to the log. Returns the cause if it contains a traceback.
-    pub fn traceback(&mut self) -> Option<String> {
+    pub(super) fn traceback(&mut self) -> Option<String> {
         let mut bytes = Vec::new();
         // The log is only for people, so the run continues without it.
         let _ = (&*self.errors).take(COPIED_BYTES_MAX).read_to_end(&mut bytes);

@@ -24,7 +24,7 @@ pub(crate) struct Remote {
 }
 
 impl Remote {
-    pub fn connect(
+    pub(crate) fn connect(
         address: SocketAddr,
         timeout: Duration,
         mistakes: Arc<Mistakes>,

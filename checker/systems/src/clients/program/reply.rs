@@ -22,7 +22,7 @@ pub(crate) struct Reply(Json);
 
 impl Reply {
     /// Parses a line; `None` if it is not a reply. Bytes that are not UTF-8 become a text that no client wrote.
-    pub fn parse(line: &[u8]) -> Option<Reply> {
+    pub(crate) fn parse(line: &[u8]) -> Option<Reply> {
         let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
         let reply: Json = serde_json::from_str(&String::from_utf8_lossy(line)).ok()?;
         let is_reply = match reply["type"].as_str()? {
@@ -37,17 +37,17 @@ impl Reply {
         is_reply.then_some(Reply(reply))
     }
 
-    pub fn id(&self) -> Option<u64> {
+    pub(crate) fn id(&self) -> Option<u64> {
         self.0["id"].as_u64()
     }
 
-    pub fn has_id_of(&self, request: &Json) -> bool {
+    pub(crate) fn has_id_of(&self, request: &Json) -> bool {
         self.0["id"] == request["id"]
     }
 
     /// Returns the name of a part that differs from that of `request`. Parts that the reply leaves
     /// out do not count. `repeats_ids`: whether its `id` is meant to be that of the request.
-    pub fn difference(&self, request: &Json, repeats_ids: bool) -> Option<&'static str> {
+    pub(crate) fn difference(&self, request: &Json, repeats_ids: bool) -> Option<&'static str> {
         let differs = |field| !self.0[field].is_null() && self.0[field] != request[field];
         let (ours, theirs) = (&request["value"], &self.0["value"]);
         // Only a read must have a value, so the first word of another may be anything.
@@ -71,7 +71,7 @@ impl Reply {
     }
 
     /// The completion of `operation`. Fails with the field that is missing or malformed, in words.
-    pub fn completion(&self, operation: &Operation) -> Result<Completion, String> {
+    pub(crate) fn completion(&self, operation: &Operation) -> Result<Completion, String> {
         let why = || match &self.0["error"] {
             Json::Null => String::from("no reason given"),
             Json::String(why) => printable(why),

@@ -50,13 +50,13 @@ impl Startup {
     }
 
     /// Whether an instance needs long before it reads a request, so that it should be started ahead.
-    pub fn loads_slowly(&self) -> bool {
+    pub(crate) fn loads_slowly(&self) -> bool {
         lock(&self.0).is_some_and(|least| least.loading >= SLOW)
     }
 
     /// The most instances that a client of this many nodes starts before an operation, so that their start does not
     /// count as latency. Each needs a read outside the history, which may wait in place of a recorded attempt.
-    pub fn early_starts_max(&self, nodes: usize) -> usize {
+    pub(crate) fn early_starts_max(&self, nodes: usize) -> usize {
         match lock(&self.0).map(|least| least.loading + least.connecting) {
             Some(time) if time < NOTABLE => 0,
             Some(time) if time >= SLOW => nodes,

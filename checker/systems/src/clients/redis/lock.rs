@@ -26,11 +26,11 @@ pub(super) struct Locks {
 }
 
 impl Locks {
-    pub fn new(has_fencing: bool) -> Locks {
+    pub(super) fn new(has_fencing: bool) -> Locks {
         Locks { has_fencing, held: None }
     }
 
-    pub fn acquire(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
+    pub(super) fn acquire(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
         let (holder, lease_ms) = (fastrand::u128(..).to_string(), LEASE.as_millis().to_string());
         let counter = format!("{name}/token");
         let token = match redis.call(&["EVAL", ACQUIRE, "2", name, &counter, &holder, &lease_ms])? {
@@ -48,7 +48,7 @@ impl Locks {
         Ok(Completion::ok(self.has_fencing.then_some(token)))
     }
 
-    pub fn release(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
+    pub(super) fn release(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
         let expired = || Completion::NotExecuted(String::from("the lease has expired"));
         let Some((holder, _)) = self.held.take() else { return Ok(expired()) };
         Ok(match redis.call(&["EVAL", EXPIRE, "1", name, &holder, "0"])? {

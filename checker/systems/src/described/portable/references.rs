@@ -13,12 +13,12 @@ const LOADING_WORDS: [&str; 3] = ["import", "require", "require_relative"];
 const PROSE_FIELDS: [&str; 2] = ["install", "documented"];
 
 /// Every word of `text` as the name of a file or a Python module, also in comments.
-pub fn mentioned(text: &str) -> Vec<String> {
+pub(crate) fn mentioned(text: &str) -> Vec<String> {
     words(text).flat_map(|word| [word.to_string(), format!("{word}.py")]).collect()
 }
 
 /// The files that the commands and settings in a part of a description name.
-pub fn declared(value: &toml::Value) -> Vec<String> {
+pub(super) fn declared(value: &toml::Value) -> Vec<String> {
     match value {
         toml::Value::String(text) => in_command(text),
         toml::Value::Array(values) => {
@@ -34,7 +34,7 @@ pub fn declared(value: &toml::Value) -> Vec<String> {
 }
 
 /// The files that shell commands name, outside their comments.
-pub fn in_command(text: &str) -> Vec<String> {
+pub(crate) fn in_command(text: &str) -> Vec<String> {
     // The text may be a single argument with spaces.
     let mut names = vec![text.trim_start_matches("{{here}}/").to_string()];
     for line in text.lines().map(without_comment) {
@@ -48,7 +48,7 @@ pub fn in_command(text: &str) -> Vec<String> {
 }
 
 /// The names in `$NAME` and `${NAME}`, outside comments.
-pub fn variables(text: &str) -> Vec<String> {
+pub(super) fn variables(text: &str) -> Vec<String> {
     let uses = text.lines().flat_map(|line| without_comment(line).split('$').skip(1));
     let names = uses.filter_map(|rest| {
         rest.trim_start_matches('{').split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()
@@ -57,7 +57,7 @@ pub fn variables(text: &str) -> Vec<String> {
 }
 
 /// The source files that the file `name` with this `text` imports or, as a shell script, runs.
-pub fn imported(name: &str, text: &str) -> Vec<String> {
+pub(super) fn imported(name: &str, text: &str) -> Vec<String> {
     let interpreter = text.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or("");
     let lines = text.lines().map(without_comment);
     let mut names = Vec::new();

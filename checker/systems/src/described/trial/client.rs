@@ -33,7 +33,12 @@ pub(super) struct TrialClient<'a> {
 }
 
 impl<'a> TrialClient<'a> {
-    pub fn new(trial: &'a Trial, source: &Source, workload: &'a Workload, node: NodeId) -> Self {
+    pub(super) fn new(
+        trial: &'a Trial,
+        source: &Source,
+        workload: &'a Workload,
+        node: NodeId,
+    ) -> Self {
         let profile = source.profile();
         let may_lag = if *workload == REGISTER {
             source.has_eventual_registers()
@@ -56,14 +61,18 @@ impl<'a> TrialClient<'a> {
         }
     }
 
-    pub fn check_all(&mut self, operations: workloads::Trial) -> Result<(), String> {
+    pub(super) fn check_all(&mut self, operations: workloads::Trial) -> Result<(), String> {
         operations
             .into_iter()
             .try_for_each(|(operation, expected)| self.check(&operation, expected))
     }
 
     /// Performs an operation and prints that. Fails if the result is not `expected`; `None` stands for any success.
-    pub fn check(&mut self, operation: &Operation, expected: Option<Json>) -> Result<(), String> {
+    pub(super) fn check(
+        &mut self,
+        operation: &Operation,
+        expected: Option<Json>,
+    ) -> Result<(), String> {
         if self.has_indeterminate_write {
             return Ok(());
         }
@@ -82,7 +91,7 @@ impl<'a> TrialClient<'a> {
     }
 
     /// Performs a `cas` whose expected value was never written, and prints that. `current`: the value of the key.
-    pub fn check_mismatch(&mut self, cas: &Operation, current: &str) -> Result<(), String> {
+    pub(crate) fn check_mismatch(&mut self, cas: &Operation, current: &str) -> Result<(), String> {
         if self.has_indeterminate_write {
             return Ok(());
         }
@@ -105,7 +114,7 @@ impl<'a> TrialClient<'a> {
         }
     }
 
-    pub fn perform(&mut self, operation: &Operation) -> Result<Completion, String> {
+    pub(super) fn perform(&mut self, operation: &Operation) -> Result<Completion, String> {
         let nodes = self.trial.config.serving();
         Retries { nodes, node: self.node, is_pinned: false, may_fail: true, timeout: self.timeout }
             .perform(self, || operation.clone())

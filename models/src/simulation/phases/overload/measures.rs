@@ -9,7 +9,7 @@ const SEARCH_US: u64 = 20_000;
 
 /// What has happened in one part of a run.
 #[derive(Debug, Default)]
-pub struct Measured {
+pub(super) struct Measured {
     pub succeeded: u64,
     pub indeterminate: u64,
     /// The size of the values of the requests that have succeeded.
@@ -29,7 +29,7 @@ pub struct Measured {
 
 impl Measured {
     /// Fails if any layer has taken a delay for a failure.
-    pub fn check_slow_is_not_lost(&self) -> Result<(), Violation> {
+    pub(super) fn check_slow_is_not_lost(&self) -> Result<(), Violation> {
         at_most("elections", self.elections, 0)?;
         at_most("entries that a follower gets again", self.repeated_entries, 0)?;
         // A put whose reply is lost must be sent again, and so may one that bypasses the stream.
@@ -42,7 +42,7 @@ impl Measured {
     }
 }
 
-pub fn measure_flood(
+pub(super) fn measure_flood(
     world: &mut World,
     flood: Demand,
     duration_us: u64,
@@ -86,7 +86,7 @@ pub fn measure_flood(
 }
 
 /// Divides a demand among the flooding clients.
-pub fn set_flood(world: &mut World, flood: Demand) {
+pub(super) fn set_flood(world: &mut World, flood: Demand) {
     let count = world.loads().len() - 1;
     let share = Demand {
         per_second: flood.per_second / count as u64,
@@ -96,7 +96,7 @@ pub fn set_flood(world: &mut World, flood: Demand) {
     (1..=count).for_each(|load| world.set_demand(load, share));
 }
 
-pub fn at_most(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
+pub(super) fn at_most(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
     if value <= limit {
         Ok(())
     } else {
@@ -104,7 +104,7 @@ pub fn at_most(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
     }
 }
 
-pub fn at_least(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
+pub(super) fn at_least(what: &str, value: u64, limit: u64) -> Result<(), Violation> {
     if value >= limit {
         Ok(())
     } else {

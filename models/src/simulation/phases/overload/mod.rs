@@ -10,11 +10,11 @@ use crate::simulation::plan::{Bottleneck, Fault};
 use crate::simulation::world::{Ailment, Demand, LinkFault, Load, Violation, World};
 use measures::{Measured, at_least, at_most, measure_flood, set_flood};
 
-pub const SECOND_US: u64 = 1_000_000;
+pub(super) const SECOND_US: u64 = 1_000_000;
 /// The longest acceptable put of the first client beside a flood, and of any client after it.
 const PUT_US_MAX: u64 = 2 * SECOND_US;
 const SHORT_DELAY_US: u64 = 200;
-pub const ONE_AT_A_TIME: Demand = Demand {
+pub(super) const ONE_AT_A_TIME: Demand = Demand {
     per_second: 1,
     in_flight_max: 1,
     value_bytes: 100,
@@ -23,7 +23,7 @@ pub const ONE_AT_A_TIME: Demand = Demand {
 };
 
 /// Runs a plan with an [overload](crate::simulation::plan::Plan::only_fault).
-pub fn survive_overload(world: &mut World, fault: Fault) -> Result<(), Violation> {
+pub(super) fn survive_overload(world: &mut World, fault: Fault) -> Result<(), Violation> {
     world.end_fault_phase();
     world.count_injected(fault);
     world.count_effective(fault);
@@ -201,7 +201,7 @@ fn check_recovery(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Limits all links for the rest of the run. `fault` has been counted as effective already.
-pub fn narrow_links(world: &mut World, fault: Fault, bottleneck: Bottleneck) {
+pub(super) fn narrow_links(world: &mut World, fault: Fault, bottleneck: Bottleneck) {
     let limit =
         LinkFault { bottleneck: Some(bottleneck), effective: true, ..LinkFault::new(fault) };
     world.start_link_fault(limit, None);

@@ -16,11 +16,11 @@ use quorate_core::protocol::Index;
 /// The most parts of an operation. A join of more parts would be larger than a part.
 const PARTS_MAX: usize = 6;
 /// The longest lease.
-pub const TTL_S_MAX: u64 = 3;
+pub(super) const TTL_S_MAX: u64 = 3;
 
 /// A call in progress.
 #[derive(Clone)]
-pub enum Started {
+pub(super) enum Started {
     Upgrade,
     /// `decided`: the number of decided entries when the read started.
     Barrier {
@@ -30,7 +30,7 @@ pub enum Started {
 }
 
 #[derive(Clone)]
-pub struct Write {
+pub(super) struct Write {
     operation: Operation<'static>,
     /// The commands that would run it: whole, or as a join. Each is in another session.
     tickets: Vec<Ticket>,
@@ -178,7 +178,7 @@ impl World {
     }
 }
 
-pub fn encoded(operation: &Operation<'_>) -> Vec<u8> {
+pub(crate) fn encoded(operation: &Operation<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
     operation.encode(&mut bytes);
     bytes

@@ -10,12 +10,12 @@ use quorate_core::kv::mvcc::{LeaseId, Operation, Timers};
 const SPEED: u64 = 10;
 /// The longest time until an abandoned lease's expiry is proposed. A follower waits a second longer than the lease
 /// lasts, and a dropped expiry is repeated after a second.
-pub const LEASE_US_MAX: u64 = (TTL_S_MAX + 2) * 1_000_000 / SPEED;
+pub(crate) const LEASE_US_MAX: u64 = (TTL_S_MAX + 2) * 1_000_000 / SPEED;
 /// The most expiries that wait for a client. The timers repeat those that are dropped.
 const EXPIRIES_MAX: usize = 4;
 
 #[derive(Clone, Default)]
-pub struct Clock {
+pub(super) struct Clock {
     timers: Timers,
     /// The virtual time up to which the timers have counted; none before the first tick.
     counted_us: Option<u64>,
@@ -27,7 +27,7 @@ pub struct Clock {
 
 impl World {
     /// Lets the next idle client request a lease that no other operation names.
-    pub fn request_lease(&mut self) {
+    pub(crate) fn request_lease(&mut self) {
         let grant = Operation::Grant { lease: LeaseId(i64::MAX), ttl_s: TTL_S_MAX };
         self.callers.proposals.push_back(grant);
     }

@@ -38,9 +38,9 @@ mod reads;
 mod reference;
 mod watches;
 
-pub use calls::encoded;
-pub use leases::LEASE_US_MAX;
-pub use reference::{ALL, Reference, same};
+pub(crate) use calls::encoded;
+pub(crate) use leases::LEASE_US_MAX;
+pub(crate) use reference::{ALL, Reference, same};
 
 use super::World;
 use super::checks::Violation;
@@ -51,7 +51,7 @@ use std::collections::VecDeque;
 
 /// The state of all clients at level 2.
 #[derive(Clone, Default)]
-pub struct Callers {
+pub(super) struct Callers {
     /// The latest call of each client.
     calls: Vec<Option<calls::Started>>,
     /// The result of the latest call that the reference does not check.
@@ -67,7 +67,7 @@ pub struct Callers {
 
 /// The state of one running node at level 2. A crash loses it.
 #[derive(Clone, Default)]
-pub struct Front {
+pub(super) struct Front {
     next_tick_us: u64,
     /// The revision of the store and the start of its history, at the last tick.
     history: (Revision, Revision),
@@ -87,12 +87,12 @@ impl World {
     }
 
     /// Whether a lease exists.
-    pub fn has_leases(&self) -> bool {
+    pub(crate) fn has_leases(&self) -> bool {
         self.reference.as_ref().is_some_and(Reference::has_leases)
     }
 
     /// Whether the upgrade is decided.
-    pub fn is_at_level_2(&self) -> bool {
+    pub(crate) fn is_at_level_2(&self) -> bool {
         self.reference.as_ref().is_some_and(|reference| reference.revision() > 0)
     }
 

@@ -1,13 +1,13 @@
 //! The naive store and the random transactions of the core's unit tests. The two files are links, so that
 //! a package of this crate contains them.
 
-pub mod model;
-pub mod random;
+pub(super) mod model;
+pub(super) mod random;
 
 use quorate_core::kv::mvcc::*;
 
 /// The generator that [`random`] draws from.
-pub struct Random(pub fastrand::Rng);
+pub(super) struct Random(pub fastrand::Rng);
 
 impl Random {
     fn below(&mut self, bound: u64) -> u64 {

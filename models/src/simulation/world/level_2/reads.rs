@@ -14,14 +14,14 @@ use quorate_core::protocol::invariants::Observed;
 const READERS_MAX: usize = 16;
 
 #[derive(Clone)]
-pub struct Reader {
+pub(super) struct Reader {
     applied: Index,
     txn: Txn<'static>,
     purpose: Purpose,
 }
 
 #[derive(Clone, Copy)]
-pub enum Purpose {
+pub(super) enum Purpose {
     Read,
     /// The reply to the transaction with this ticket.
     Reply(Ticket),

@@ -18,15 +18,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// The session and the number of a command.
-pub type Ticket = (SessionId, u64);
+pub(super) type Ticket = (SessionId, u64);
 
 /// All keys.
-pub const ALL: Span<'static> = Span { key: b"\0", end: b"\0" };
+pub(crate) const ALL: Span<'static> = Span { key: b"\0", end: b"\0" };
 
 const FORBIDDEN: &str = "a command has run, although its client has concluded that it never does";
 
 #[derive(Clone)]
-pub struct Reference {
+pub(crate) struct Reference {
     model: Model,
     /// The state after each number of entries.
     states: Vec<State>,
@@ -61,7 +61,7 @@ struct State {
 }
 
 impl Reference {
-    pub fn new(limits: Limits) -> Reference {
+    pub(crate) fn new(limits: Limits) -> Reference {
         Reference {
             model: Model::new(),
             states: vec![State::default()],
@@ -76,48 +76,48 @@ impl Reference {
     }
 
     /// The revision after all decided entries; zero at level 1.
-    pub fn revision(&self) -> Revision {
+    pub(crate) fn revision(&self) -> Revision {
         self.latest().revision
     }
 
-    pub fn has_leases(&self) -> bool {
+    pub(crate) fn has_leases(&self) -> bool {
         !self.model.leases.is_empty()
     }
 
     /// The changes of a revision that was decided.
-    pub fn changes(&self, revision: Revision) -> &[Change] {
+    pub(crate) fn changes(&self, revision: Revision) -> &[Change] {
         &self.model.revisions[revision as usize - 1].1
     }
 
     /// The receipt of a command and the reply of a transaction; none if it has not run.
-    pub fn result(&self, ticket: Ticket) -> Option<&(Receipt, Option<TxnReply>)> {
+    pub(crate) fn result(&self, ticket: Ticket) -> Option<&(Receipt, Option<TxnReply>)> {
         self.results.get(&ticket).map(Rc::as_ref)
     }
 
     /// When the grant or renewal at `index` was first sent, and the seconds of its lease.
-    pub fn renewal(&self, index: Index) -> Option<(u64, u64)> {
+    pub(crate) fn renewal(&self, index: Index) -> Option<(u64, u64)> {
         self.renewals.get(&index).copied()
     }
 
     /// Runs a transaction without writes on the state after `applied` entries.
-    pub fn read(&self, applied: Index, txn: &Txn<'_>) -> Result<TxnReply, Refusal> {
+    pub(crate) fn read(&self, applied: Index, txn: &Txn<'_>) -> Result<TxnReply, Refusal> {
         let State { revision, floor, .. } = self.states[applied.0 as usize];
         let revisions = self.model.revisions[..revision as usize].to_vec();
         Model { revisions, floor, leases: BTreeMap::new() }.txn(txn)
     }
 
     /// Records the operation that a command stands for. For a join, that is the whole operation.
-    pub fn expect(&mut self, ticket: Ticket, operation: Operation<'static>, now_us: u64) {
+    pub(crate) fn expect(&mut self, ticket: Ticket, operation: Operation<'static>, now_us: u64) {
         self.sent.entry(ticket).or_insert_with(|| Rc::new((operation, now_us)));
     }
 
     /// Records that a command must never run.
-    pub fn forbid(&mut self, ticket: Ticket) -> Result<(), Violation> {
+    pub(crate) fn forbid(&mut self, ticket: Ticket) -> Result<(), Violation> {
         self.sent.remove(&ticket).map(drop).ok_or_else(|| format!("{FORBIDDEN}: {ticket:?}"))
     }
 
     /// Runs the next decided entry.
-    pub fn apply(&mut self, entry: &[u8]) {
+    pub(crate) fn apply(&mut self, entry: &[u8]) {
         let index = Index(self.states.len() as u64 - 1);
         let mut state = self.latest().clone();
         if let Ok(command) = kv::Command::decode(entry) {
@@ -144,7 +144,7 @@ impl Reference {
 
     /// Compares a store that has just gone from `before` to `applied` entries. Only the first store with this
     /// number is compared in full. The others have its digest, which covers all but the history.
-    pub fn compare(
+    pub(crate) fn compare(
         &mut self,
         store: &Store,
         (before, applied): (Index, Index),
@@ -178,7 +178,7 @@ impl Reference {
     }
 
     /// The first key in which a store differs from the state after `applied` entries.
-    pub fn differing_key(&self, store: &Store, applied: Index) -> Option<String> {
+    pub(crate) fn differing_key(&self, store: &Store, applied: Index) -> Option<String> {
         let part =
             |pair: &Pair| (format!("key {}", pair.key().escape_ascii()), format!("{pair:?}"));
         let revision = self.states[applied.0 as usize].revision as usize;
@@ -329,7 +329,7 @@ fn may_lack(revision: Revision, changes: &[Change], history_bytes: u64) -> bool 
 }
 
 /// Fails unless what was `found` is what the reference has.
-pub fn same<T: PartialEq + std::fmt::Debug>(
+pub(crate) fn same<T: PartialEq + std::fmt::Debug>(
     what: &str,
     found: T,
     expected: T,

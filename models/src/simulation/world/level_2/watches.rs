@@ -13,7 +13,7 @@ const WATCHERS: usize = 2;
 const PAUSE_US_MAX: u64 = 100_000;
 
 #[derive(Clone)]
-pub struct Watcher {
+pub(super) struct Watcher {
     span: Span<'static>,
     /// Whether the watch omits puts, and whether it omits deletions.
     omits: (bool, bool),
@@ -63,7 +63,7 @@ impl World {
     }
 
     /// Checks that one more response of the leader brings each watcher to its revision.
-    pub fn complete_watches(&mut self) -> Result<(), Violation> {
+    pub(crate) fn complete_watches(&mut self) -> Result<(), Violation> {
         let (Some(at), Some(reference)) = (self.leader(), &self.reference) else {
             return Ok(());
         };

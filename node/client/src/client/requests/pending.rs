@@ -49,7 +49,7 @@ pub(super) struct Pending {
 }
 
 impl Pending {
-    pub fn vacant(now: Instant) -> Pending {
+    pub(super) fn vacant(now: Instant) -> Pending {
         Pending {
             number: 0,
             tag: 0,
@@ -77,7 +77,7 @@ impl Pending {
 
     /// Frees the place. Its buffer stays, and so does its entry in `to_send`, if any: the next
     /// request uses both.
-    pub fn vacate(&mut self) {
+    pub(super) fn vacate(&mut self) {
         (self.number, self.sent_count, self.ticket, self.search) = (0, 0, None, None);
         self.blocked_at = None;
         self.holder = None;

@@ -36,7 +36,7 @@ pub(super) struct Retries {
 
 impl Retries {
     /// Forgets the requests that are no longer parked.
-    pub fn prune(&mut self, pending: &[Pending]) {
+    pub(super) fn prune(&mut self, pending: &[Pending]) {
         for parked in [&mut self.unanswered, &mut self.refused] {
             parked.retain(|(place, number)| {
                 pending[*place].number == *number && pending[*place].is_parked

@@ -20,7 +20,7 @@ const LOSS_REMEMBERED: Duration = Duration::from_secs(5);
 
 impl Requests {
     /// Packs the requests that are due.
-    pub fn send(&mut self, link: &mut impl Transport) {
+    pub(crate) fn send(&mut self, link: &mut impl Transport) {
         if self.to_send.is_empty() && self.blocked.is_empty() {
             return;
         }

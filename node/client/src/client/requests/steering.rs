@@ -9,7 +9,7 @@ use crate::wire::NodeId;
 impl Requests {
     /// Makes `nodes` the only known members, for a store that remembers `results_max` results of a session.
     /// Request numbers then differ from those of all other simulated clients.
-    pub fn restrict(&mut self, nodes: &[NodeId], results_max: u64) {
+    pub(crate) fn restrict(&mut self, nodes: &[NodeId], results_max: u64) {
         self.count = (self.client % (1 << 20)) << 20;
         self.groups[0].members = nodes.into();
         self.groups[0].sessions = Sessions::new(results_max);
@@ -17,7 +17,12 @@ impl Requests {
 
     /// Sets for the next requests the node that they try first, if it is a known member; the latency that they
     /// expect; and their timeout.
-    pub fn steer(&mut self, first: Option<NodeId>, latency: Option<Duration>, timeout: Duration) {
+    pub(crate) fn steer(
+        &mut self,
+        first: Option<NodeId>,
+        latency: Option<Duration>,
+        timeout: Duration,
+    ) {
         let group = &mut self.groups[0];
         group.leader = first.filter(|node| group.members.contains(node)).or(group.leader);
         self.timeout = timeout;
@@ -26,7 +31,7 @@ impl Requests {
 
     /// Lets the next requests expect this latency in place of the measured one.
     #[cfg(test)]
-    pub fn expect_latency(&mut self, latency: Duration) {
+    pub(crate) fn expect_latency(&mut self, latency: Duration) {
         self.steered_latency = Some(latency);
     }
 }

@@ -5,7 +5,7 @@ use crate::wire::Reply;
 use std::path::Path;
 
 const NODE: NodeId = NodeId(1);
-pub const TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 fn requests(now: Instant) -> Requests {
     let text = br#"{"cluster": "c", "nodes": [{"id": 1, "address": "127.0.0.1:1"}]}"#;
@@ -13,7 +13,7 @@ fn requests(now: Instant) -> Requests {
     Requests::new(&cluster, 7, TIMEOUT, now)
 }
 
-pub fn requests_to_three(timeout: Duration, now: Instant) -> Requests {
+pub(super) fn requests_to_three(timeout: Duration, now: Instant) -> Requests {
     let text = br#"{"cluster": "c", "nodes": [{"id": 1, "address": "127.0.0.1:1"},
         {"id": 2, "address": "127.0.0.1:2"}, {"id": 3, "address": "127.0.0.1:3"}]}"#;
     let cluster = Cluster::parse(Path::new("c.json"), text).expect("valid");

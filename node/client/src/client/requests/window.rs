@@ -38,7 +38,7 @@ struct Window {
 }
 
 impl Windows {
-    pub fn new() -> Windows {
+    pub(super) fn new() -> Windows {
         let window = |limit| Window { limit, in_flight: 0, held: VecDeque::new() };
         Windows {
             reads: window(INITIAL_READS),
@@ -49,7 +49,7 @@ impl Windows {
         }
     }
 
-    pub fn note_reply(&mut self, kind: Kind, latency: Duration, timeout: Duration) {
+    pub(super) fn note_reply(&mut self, kind: Kind, latency: Duration, timeout: Duration) {
         if kind == Kind::Get {
             self.note_read_reply(latency, timeout);
         } else if kind.is_command() && !self.writes.held.is_empty() {
@@ -58,7 +58,7 @@ impl Windows {
         }
     }
 
-    pub fn shrink_reads(&mut self) {
+    pub(super) fn shrink_reads(&mut self) {
         self.reads.limit = LIMIT_MIN.max(self.reads.limit - 1);
     }
 

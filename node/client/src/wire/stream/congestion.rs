@@ -44,7 +44,7 @@ const IDLE_MIN: Duration = Duration::from_secs(1);
 const IDLE_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
-pub struct Congestion {
+pub(super) struct Congestion {
     datagram_bytes: usize,
     window_bytes: usize,
     /// Slow start ends at this window.
@@ -79,7 +79,7 @@ struct Undo {
 }
 
 impl Congestion {
-    pub fn new(datagram_bytes: usize) -> Congestion {
+    pub(super) fn new(datagram_bytes: usize) -> Congestion {
         Congestion {
             datagram_bytes,
             window_bytes: INITIAL_DATAGRAMS * datagram_bytes,
@@ -95,23 +95,23 @@ impl Congestion {
         }
     }
 
-    pub fn window_bytes(&self) -> usize {
+    pub(super) fn window_bytes(&self) -> usize {
         self.window_bytes
     }
 
     /// Returns the shortest round-trip time; the maximum before the first.
-    pub fn base_delay(&self) -> Duration {
+    pub(crate) fn base_delay(&self) -> Duration {
         self.queueing.base_delay()
     }
 
     /// Whether another segment may be sent beside those in flight.
-    pub fn has_room(&self, in_flight_bytes: usize) -> bool {
+    pub(super) fn has_room(&self, in_flight_bytes: usize) -> bool {
         let is_draining = self.queueing.is_draining();
         in_flight_bytes < if is_draining { self.minimum_bytes() } else { self.window_bytes }
     }
 
     /// Grows the window for acknowledged bytes of `packet`. Call it only while the window limits the sender.
-    pub fn grow(&mut self, size_bytes: usize, packet: u64) {
+    pub(super) fn grow(&mut self, size_bytes: usize, packet: u64) {
         if packet < self.recovery_end || !self.queueing.allows_growth() || self.is_overflowing() {
             return;
         }
@@ -124,7 +124,12 @@ impl Congestion {
     }
 
     /// Halves the window for a lost packet, at most once in a round trip. `next_packet`: the next to be sent.
-    pub fn note_loss(&mut self, packet: u64, next_packet: u64, round_trip: Option<Duration>) {
+    pub(crate) fn note_loss(
+        &mut self,
+        packet: u64,
+        next_packet: u64,
+        round_trip: Option<Duration>,
+    ) {
         let Congestion {
             window_bytes,
             threshold_bytes,
@@ -156,7 +161,7 @@ impl Congestion {
 
     /// Notes that an overtaken packet has arrived. Restores the window if no other loss justifies its reduction.
     /// `lateness`: see [`Queueing::add_lateness`].
-    pub fn note_late(&mut self, packet: u64, lateness: Duration, now: Instant) {
+    pub(crate) fn note_late(&mut self, packet: u64, lateness: Duration, now: Instant) {
         if self.queueing.add_lateness(lateness, now) {
             // Until now, the jitter has looked like a queue, or like loss.
             self.threshold_bytes = usize::MAX;
@@ -174,30 +179,30 @@ impl Congestion {
     }
 
     /// Counts a segment that has arrived.
-    pub fn note_arrival(&mut self, size_bytes: usize, now: Instant) {
+    pub(crate) fn note_arrival(&mut self, size_bytes: usize, now: Instant) {
         self.queueing.add_acknowledged(size_bytes, now);
         self.loss_share *= 1.0 - LOSS_WEIGHT;
     }
 
     /// Starts again from the smallest window, after the path has lost everything for several timeouts.
-    pub fn collapse(&mut self) {
+    pub(super) fn collapse(&mut self) {
         self.window_bytes = self.minimum_bytes();
         self.undo = None;
     }
 
     /// Returns the idle time after which the sender must call [`Congestion::restart`].
-    pub fn idle_max(&self) -> Duration {
+    pub(super) fn idle_max(&self) -> Duration {
         let round_trip = self.queueing.shared_delay().unwrap_or_default();
         (round_trip * IDLE_ROUND_TRIPS).clamp(IDLE_MIN, IDLE_MAX)
     }
 
     /// Forgets the window and the delay of a path that has been idle, and may have changed.
-    pub fn restart(&mut self) {
+    pub(super) fn restart(&mut self) {
         *self = Congestion::new(self.datagram_bytes);
     }
 
     /// Adds the round-trip time of `packet`.
-    pub fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
+    pub(crate) fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
         self.queueing.add_sample(sample);
         if let Some(share) = self.queueing.take_correction() {
             self.scale(share);
@@ -217,13 +222,13 @@ impl Congestion {
     }
 
     /// Returns the earliest time for the next segment; none if it may be sent at any time.
-    pub fn paced(&self) -> Option<Instant> {
+    pub(crate) fn paced(&self) -> Option<Instant> {
         self.paced_until?.checked_sub(BURST_TIME + self.queueing.wake_delay)
     }
 
     /// Notes how late the sender has run for the pacer. On a busy host, it would otherwise send only one short burst in
     /// each time slice.
-    pub fn note_wake(&mut self, delay: Duration) {
+    pub(crate) fn note_wake(&mut self, delay: Duration) {
         let delay = delay.saturating_sub(BURST_TIME).min(WAKE_DELAY_MAX);
         // A single late wake may be a pause, after which a long burst would only overflow a queue.
         let wake_delay = &mut self.queueing.wake_delay;
@@ -231,13 +236,18 @@ impl Congestion {
     }
 
     /// Lets the next segment leave at once. Call it when none is in flight, so that the path is empty.
-    pub fn reset_pacer(&mut self) {
+    pub(crate) fn reset_pacer(&mut self) {
         self.paced_until = None;
     }
 
     /// Counts a sent segment for the pacer. Before the first sample, only the window limits the sender. That also holds
     /// after a restart, when the round trip may be outdated.
-    pub fn note_sent(&mut self, size_bytes: usize, round_trip: Option<Duration>, now: Instant) {
+    pub(crate) fn note_sent(
+        &mut self,
+        size_bytes: usize,
+        round_trip: Option<Duration>,
+        now: Instant,
+    ) {
         let Some(round_trip) = round_trip else { return };
         if self.base_delay() == Duration::MAX {
             return;

@@ -12,7 +12,7 @@ const ABANDONED: u8 = 1;
 
 /// Consecutive bytes of a stream. Without bytes, it is a probe, which only requests an acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Segment<'a> {
+pub(crate) struct Segment<'a> {
     /// The number of the packet with which the stream started. A higher one replaces the stream.
     pub stream: u64,
     pub offset: u64,
@@ -23,7 +23,7 @@ pub struct Segment<'a> {
 
 /// What a receiver has of a stream.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Ack {
+pub(crate) struct Ack {
     pub stream: u64,
     /// The highest number of a packet with a segment.
     pub packet: u64,
@@ -38,14 +38,14 @@ pub struct Ack {
 
 impl<'a> Segment<'a> {
     /// The size of the fields before the bytes.
-    pub const HEADER_BYTES: usize = 16;
+    pub(crate) const HEADER_BYTES: usize = 16;
 
-    pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
+    pub(crate) fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
         Writer(bytes).u64(self.stream).u64(self.offset).bytes(self.bytes);
         (kind::SEGMENT, self.ack_interval.as_millis().try_into().unwrap_or(u8::MAX))
     }
 
-    pub fn decode(frame: Frame<'a>) -> Result<Segment<'a>, Malformed> {
+    pub(crate) fn decode(frame: Frame<'a>) -> Result<Segment<'a>, Malformed> {
         if frame.head.group != GroupId(0) {
             return Err(Malformed);
         }
@@ -63,9 +63,9 @@ impl<'a> Segment<'a> {
 
 impl Ack {
     /// With this many ranges, the frame still fits the smallest datagram.
-    pub const RANGES_MAX: usize = 32;
+    pub(crate) const RANGES_MAX: usize = 32;
 
-    pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
+    pub(crate) fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
         Writer(bytes).u64(self.stream).u64(self.packet).u32(self.arrival_us).u64(self.complete);
         for range in &self.ranges {
             let distance = |offset: u64| (offset - self.complete) as u32;
@@ -74,7 +74,7 @@ impl Ack {
         (kind::ACK, flag(self.is_abandoned, ABANDONED))
     }
 
-    pub fn decode(frame: Frame<'_>) -> Result<Ack, Malformed> {
+    pub(crate) fn decode(frame: Frame<'_>) -> Result<Ack, Malformed> {
         if frame.head.flags & !ABANDONED != 0 || frame.head.group != GroupId(0) {
             return Err(Malformed);
         }
@@ -102,13 +102,13 @@ impl Ack {
     }
 
     /// Whether these bytes have arrived.
-    pub fn covers(&self, bytes: &Range<u64>) -> bool {
+    pub(crate) fn covers(&self, bytes: &Range<u64>) -> bool {
         let contains = |range: &Range<u64>| range.start <= bytes.start && bytes.end <= range.end;
         bytes.end <= self.complete || self.ranges.iter().any(contains)
     }
 
     /// Returns the offset from which the acknowledgement says nothing, because it has no room for more ranges.
-    pub fn known_end(&self) -> u64 {
+    pub(crate) fn known_end(&self) -> u64 {
         match self.ranges.last() {
             Some(last) if self.ranges.len() == Ack::RANGES_MAX => last.end,
             _ => u64::MAX,

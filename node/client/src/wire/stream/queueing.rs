@@ -28,7 +28,7 @@ const PERIOD_ROUNDS: u32 = 12;
 
 /// Invariant: `base_delay <= shared_delay <= period_delay`.
 #[derive(Clone)]
-pub struct Queueing {
+pub(super) struct Queueing {
     /// The lowest sample: the round-trip time of the path with empty queues.
     base_delay: Duration,
     /// The base delay on which the window has grown; none before the first sample.
@@ -64,7 +64,7 @@ pub struct Queueing {
 
 /// The stream's part of the queue, throughout one round trip.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Part {
+pub(super) enum Part {
     Acceptable,
     TooLarge,
     /// The window has yielded to the queue of other flows, or to a longer route.
@@ -96,7 +96,7 @@ impl Default for Queueing {
 }
 
 impl Queueing {
-    pub fn add_sample(&mut self, round_trip: Duration) {
+    pub(crate) fn add_sample(&mut self, round_trip: Duration) {
         self.base_delay = self.base_delay.min(round_trip);
         self.shared_delay = self.shared_delay.min(round_trip);
         self.period_delay = self.period_delay.min(round_trip);
@@ -106,7 +106,7 @@ impl Queueing {
 
     /// Adds the time by which an overtaken packet has exceeded the usual round trip. Returns whether the jitter is, for
     /// the first time, large enough to look like a queue.
-    pub fn add_lateness(&mut self, lateness: Duration, now: Instant) -> bool {
+    pub(crate) fn add_lateness(&mut self, lateness: Duration, now: Instant) -> bool {
         if lateness <= self.jitter || self.jitter_raised.replace(now) == Some(now) {
             return false;
         }
@@ -117,7 +117,7 @@ impl Queueing {
 
     /// Returns the share of the window that remains valid, if the base delay has fallen far below that on which the window
     /// has grown. The earlier samples have then all included a queue.
-    pub fn take_correction(&mut self) -> Option<f64> {
+    pub(crate) fn take_correction(&mut self) -> Option<f64> {
         let assumed_delay = self.assumed_delay.get_or_insert(self.base_delay);
         let share =
             (self.base_delay + HARMLESS_DELAY).div_duration_f64(*assumed_delay + HARMLESS_DELAY);
@@ -128,7 +128,7 @@ impl Queueing {
         Some(share)
     }
 
-    pub fn add_acknowledged(&mut self, size_bytes: usize, now: Instant) {
+    pub(crate) fn add_acknowledged(&mut self, size_bytes: usize, now: Instant) {
         let batch_bytes = match self.batch {
             Some((time, earlier_bytes)) if time == now => earlier_bytes + size_bytes,
             _ => size_bytes,
@@ -138,53 +138,53 @@ impl Queueing {
         self.round_bytes += size_bytes;
     }
 
-    pub fn base_delay(&self) -> Duration {
+    pub(crate) fn base_delay(&self) -> Duration {
         self.base_delay
     }
 
     /// Returns the round-trip time without this stream's part of the queues; none before the first sample.
-    pub fn shared_delay(&self) -> Option<Duration> {
+    pub(crate) fn shared_delay(&self) -> Option<Duration> {
         (self.shared_delay < Duration::MAX).then_some(self.shared_delay)
     }
 
     /// Returns the latest sample; zero before the first.
-    pub fn latest_delay(&self) -> Duration {
+    pub(crate) fn latest_delay(&self) -> Duration {
         self.latest_delay
     }
 
     /// Whether the path is long enough for a queue to show, and none does. `average`: the smoothed round-trip time.
-    pub fn is_long_empty_path(&self, average: Duration) -> bool {
+    pub(crate) fn is_long_empty_path(&self, average: Duration) -> bool {
         let noise = (2 * ALLOWANCE_MIN).max(self.base_delay / 8);
         let delay = self.latest_delay.min(average);
         delay > noise && delay.saturating_sub(self.base_delay) <= noise
     }
 
     /// Whether the latest sample is longer than the usual jitter of the path and of this host explains.
-    pub fn shows_queue(&self) -> bool {
+    pub(crate) fn shows_queue(&self) -> bool {
         let jitter = (HARMLESS_DELAY / 2).max(self.base_delay / 3) + self.noise();
         self.latest_delay.saturating_sub(self.base_delay) >= jitter
     }
 
     /// Whether the stream is alone on its path, and the latest sample shows the start of a queue.
-    pub fn builds_own_queue(&self) -> bool {
+    pub(crate) fn builds_own_queue(&self) -> bool {
         let added_max = HARMLESS_DELAY.max(self.shared_delay) / 4 + self.noise();
         !self.is_shared && self.latest_delay.saturating_sub(self.shared_delay) > added_max
     }
 
     /// Whether the sender must use its smallest window in this round trip.
-    pub fn is_draining(&self) -> bool {
+    pub(crate) fn is_draining(&self) -> bool {
         self.undrained_delay.is_some()
     }
 
     /// Whether the window may grow. The end of the round trip would be too late to stop a slow start.
-    pub fn allows_growth(&self) -> bool {
+    pub(crate) fn allows_growth(&self) -> bool {
         let added_max = if self.is_shared { self.allowance() } else { HARMLESS_DELAY };
         !self.is_draining()
             && self.latest_delay.saturating_sub(self.shared_delay) <= added_max + self.noise()
     }
 
     /// Ends a round trip with at least one sample.
-    pub fn end_round(&mut self) -> Part {
+    pub(crate) fn end_round(&mut self) -> Part {
         let delay = replace(&mut self.round_delay, Duration::MAX);
         let is_batched = 2 * take(&mut self.round_batch_bytes) > take(&mut self.round_bytes);
         if let Some(undrained_delay) = self.undrained_delay.take() {

@@ -16,7 +16,7 @@ const ENTRY_BYTES: usize = 96;
 
 /// Invariant: the keys of `ahead` are above `complete`, and `ahead_bytes` is the size of its values.
 #[derive(Clone, Default)]
-pub struct Receiver {
+pub(super) struct Receiver {
     latest: Option<LatestSegment>,
     /// All bytes before this offset have arrived.
     complete: u64,
@@ -48,7 +48,7 @@ struct LatestSegment {
 
 impl Receiver {
     /// Adds a segment from the packet with this number.
-    pub fn add(&mut self, segment: Segment<'_>, packet: u64, now: Instant) {
+    pub(super) fn add(&mut self, segment: Segment<'_>, packet: u64, now: Instant) {
         let Segment { stream, ack_interval, .. } = segment;
         match self.latest {
             Some(latest) if stream < latest.stream => return,
@@ -77,7 +77,7 @@ impl Receiver {
         }
     }
 
-    pub fn next_message(&mut self) -> Option<Frame<'_>> {
+    pub(super) fn next_message(&mut self) -> Option<Frame<'_>> {
         let (head, size_bytes) = self.next_head()?;
         if size_bytes > MESSAGE_BYTES_MAX {
             self.abandon();
@@ -89,19 +89,19 @@ impl Receiver {
         Some(Frame { head, content })
     }
 
-    pub fn ack_due(&self) -> Option<Instant> {
+    pub(crate) fn ack_due(&self) -> Option<Instant> {
         let due = self.ack_due?;
         Some(self.earliest_ack().map_or(due, |earliest| earliest.max(due)))
     }
 
     /// Returns the end of the interval after the last acknowledgement, if the sender has asked for one.
-    pub fn earliest_ack(&self) -> Option<Instant> {
+    pub(crate) fn earliest_ack(&self) -> Option<Instant> {
         let interval = self.latest?.ack_interval;
         if interval.is_zero() { None } else { Some(self.last_ack? + interval) }
     }
 
     /// Returns an acknowledgement if a segment has arrived since the last one.
-    pub fn take_ack(&mut self, now: Instant) -> Option<Ack> {
+    pub(crate) fn take_ack(&mut self, now: Instant) -> Option<Ack> {
         self.ack_due.take()?;
         self.unacknowledged = 0;
         self.last_ack = Some(now);
@@ -123,20 +123,20 @@ impl Receiver {
     }
 
     /// Returns when new bytes last arrived, if a message is incomplete.
-    pub fn progressed(&self) -> Option<Instant> {
+    pub(super) fn progressed(&self) -> Option<Instant> {
         if self.size_bytes() > 0 { self.progressed } else { None }
     }
 
-    pub fn size_bytes(&self) -> usize {
+    pub(super) fn size_bytes(&self) -> usize {
         self.bytes.len() - self.taken + self.ahead_bytes + self.ahead.len() * ENTRY_BYTES
     }
 
-    pub fn abandon(&mut self) {
+    pub(super) fn abandon(&mut self) {
         let Receiver { latest, ack_due, .. } = *self;
         *self = Receiver { latest, ack_due, is_abandoned: true, ..Receiver::default() };
     }
 
-    pub fn release(&mut self) {
+    pub(super) fn release(&mut self) {
         if self.taken > 0 {
             self.bytes = self.bytes.split_off(self.taken);
             self.taken = 0;
@@ -180,7 +180,7 @@ impl Receiver {
     }
 
     /// Returns the header and the size of the next message, if they have arrived.
-    pub fn next_head(&self) -> Option<(Head, usize)> {
+    pub(crate) fn next_head(&self) -> Option<(Head, usize)> {
         let mut from = Reader(&self.bytes[self.taken..]);
         let size_bytes = from.u32().ok()? as usize;
         let head =

@@ -14,7 +14,7 @@ const PERIOD_ROUNDS: u32 = 16;
 
 /// Invariant: `period_margin <= margin`.
 #[derive(Clone, Copy, Default)]
-pub struct Reordering {
+pub(super) struct Reordering {
     /// The widest margin that a late packet has suggested, in this period and the one before.
     margin: Option<Duration>,
     /// The same, in this period.
@@ -26,7 +26,7 @@ pub struct Reordering {
 
 impl Reordering {
     /// Adds an overtaken packet that was acknowledged at this age.
-    pub fn note_late(&mut self, age: Duration, round_trip: Option<Duration>) {
+    pub(crate) fn note_late(&mut self, age: Duration, round_trip: Option<Duration>) {
         let round_trip = round_trip.unwrap_or(age);
         let lateness = age.saturating_sub(round_trip);
         let margin = (lateness * 3 / 2).min(margin_max(round_trip));
@@ -35,7 +35,7 @@ impl Reordering {
     }
 
     /// Counts a lost packet. `next_packet`: the next to be sent.
-    pub fn note_loss(&mut self, packet: u64, next_packet: u64) {
+    pub(crate) fn note_loss(&mut self, packet: u64, next_packet: u64) {
         if packet < self.round_end {
             return;
         }
@@ -48,7 +48,7 @@ impl Reordering {
     }
 
     /// Returns how much longer an overtaken packet may take; none if the path keeps the order.
-    pub fn margin(&self, round_trip: Option<Duration>) -> Option<Duration> {
+    pub(super) fn margin(&self, round_trip: Option<Duration>) -> Option<Duration> {
         // The path may have become much shorter since the late packet.
         Some(self.margin?.min(margin_max(round_trip.unwrap_or_default())))
     }

@@ -19,7 +19,7 @@ const WAIT_MAX: Duration = Duration::from_millis(128);
 const DECAY_PARTS: u32 = 64;
 
 #[derive(Clone, Copy, Default)]
-pub struct ReturnPath {
+pub(super) struct ReturnPath {
     /// When the latest measured segment arrived, by the peer's clock, and when its acknowledgement did, by ours.
     latest: Option<(u32, Instant)>,
     wait: Duration,
@@ -30,7 +30,7 @@ pub struct ReturnPath {
 
 impl ReturnPath {
     /// Adds an acknowledgement. `added_delay`: by how much its round trip exceeds the shortest one.
-    pub fn add(&mut self, arrival_us: u32, now: Instant, added_delay: Duration) {
+    pub(super) fn add(&mut self, arrival_us: u32, now: Instant, added_delay: Duration) {
         let Some((earlier_arrival_us, earlier)) = self.latest.replace((arrival_us, now)) else {
             return;
         };
@@ -49,12 +49,12 @@ impl ReturnPath {
     }
 
     /// Returns for how long the latest acknowledgement has waited.
-    pub fn wait(&self) -> Duration {
+    pub(super) fn wait(&self) -> Duration {
         self.wait.min(WAIT_MAX)
     }
 
     /// Returns the time that the peer should leave between acknowledgements. About two of them then wait in a queue.
-    pub fn ack_interval(&self) -> Duration {
+    pub(crate) fn ack_interval(&self) -> Duration {
         Duration::from_millis(self.ack_interval.as_millis() as u64)
     }
 }

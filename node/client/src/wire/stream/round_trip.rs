@@ -13,7 +13,7 @@ const GRANULARITY: Duration = Duration::from_millis(1);
 const OUTDATED_FACTOR: u32 = 8;
 
 #[derive(Clone, Copy, Debug)]
-pub struct RoundTrip {
+pub(super) struct RoundTrip {
     latest: Option<Duration>,
     smoothed: Duration,
     variation: Duration,
@@ -26,7 +26,7 @@ impl Default for RoundTrip {
 }
 
 impl RoundTrip {
-    pub fn add(&mut self, sample: Duration) {
+    pub(super) fn add(&mut self, sample: Duration) {
         let is_first = self.latest.replace(sample).is_none();
         let is_outdated = self.smoothed > INITIAL.max(sample * OUTDATED_FACTOR);
         if is_first || is_outdated {
@@ -39,22 +39,22 @@ impl RoundTrip {
     }
 
     /// Returns the average; none before the first sample.
-    pub fn smoothed(&self) -> Option<Duration> {
+    pub(crate) fn smoothed(&self) -> Option<Duration> {
         self.latest.map(|_| self.smoothed)
     }
 
     /// Returns the average, or the latest sample if that is longer, as it is behind a growing queue.
-    pub fn usual(&self) -> Duration {
+    pub(super) fn usual(&self) -> Duration {
         self.smoothed.max(self.latest.unwrap_or_default())
     }
 
     /// Returns the age at which a segment is lost if a later one has arrived (RFC 9002, section 6.1.2).
-    pub fn loss_delay(&self) -> Duration {
+    pub(crate) fn loss_delay(&self) -> Duration {
         (self.usual() * 9 / 8).max(GRANULARITY)
     }
 
     /// Returns the time without an acknowledgement after which the first probe is due.
-    pub fn probe_timeout(&self) -> Duration {
+    pub(super) fn probe_timeout(&self) -> Duration {
         self.smoothed + (self.variation * 4).max(GRANULARITY)
     }
 }

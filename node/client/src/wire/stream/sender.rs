@@ -36,7 +36,7 @@ const SEGMENT_BYTES_MIN: usize = 64;
 /// Invariant: `segments` cover the offsets from `acknowledged` to `sent`, in order. `in_flight_bytes` is the
 /// size of those in flight, and `lost_count` the number of the lost ones.
 #[derive(Clone)]
-pub struct Sender<Label> {
+pub(super) struct Sender<Label> {
     /// The number of the stream; none before its first packet.
     stream: Option<u64>,
     /// The bytes of the stream from the offset `start` on.
@@ -120,7 +120,7 @@ enum Offload {
 }
 
 impl<Label> Sender<Label> {
-    pub fn new(datagram_bytes: usize) -> Sender<Label> {
+    pub(super) fn new(datagram_bytes: usize) -> Sender<Label> {
         Sender {
             stream: None,
             bytes: Vec::new(),
@@ -151,7 +151,7 @@ impl<Label> Sender<Label> {
         }
     }
 
-    pub fn push(
+    pub(super) fn push(
         &mut self,
         group: GroupId,
         label: Label,
@@ -171,7 +171,7 @@ impl<Label> Sender<Label> {
     }
 
     /// Drops all messages. The next one starts another stream. What is known of the path stays.
-    pub fn reset(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.stream = None;
         self.bytes = Vec::new();
         self.start = 0;
@@ -189,12 +189,12 @@ impl<Label> Sender<Label> {
     }
 
     /// Notes that the peer runs. Its next probe need not wait for a long backoff.
-    pub fn note_packet_of_peer(&mut self) {
+    pub(crate) fn note_packet_of_peer(&mut self) {
         self.probes = self.probes.min(STALLED_PROBES);
         self.is_peer_active = true;
     }
 
-    pub fn acknowledge(&mut self, ack: &Ack, now: Instant) {
+    pub(super) fn acknowledge(&mut self, ack: &Ack, now: Instant) {
         let is_possible = ack.packet < self.next_packet && ack.complete <= self.sent;
         if Some(ack.stream) != self.stream || !is_possible {
             return;
@@ -224,7 +224,7 @@ impl<Label> Sender<Label> {
     }
 
     /// Packs lost segments, then new ones, as far as the window and the pacer allow; or else a probe.
-    pub fn transmit(&mut self, packer: &mut Packer, now: Instant) {
+    pub(super) fn transmit(&mut self, packer: &mut Packer, now: Instant) {
         self.has_repeated = false;
         if self.messages.is_empty() {
             return;
@@ -263,7 +263,7 @@ impl<Label> Sender<Label> {
         }
     }
 
-    pub fn next_timer(&self) -> Option<Instant> {
+    pub(super) fn next_timer(&self) -> Option<Instant> {
         if self.messages.is_empty() {
             return None;
         }
@@ -273,40 +273,40 @@ impl<Label> Sender<Label> {
             .min()
     }
 
-    pub fn allows_offload(&self) -> bool {
+    pub(super) fn allows_offload(&self) -> bool {
         !self.has_repeated && self.offload != Offload::Fails
     }
 
-    pub fn labels(&self) -> impl DoubleEndedIterator<Item = &Label> {
+    pub(super) fn labels(&self) -> impl DoubleEndedIterator<Item = &Label> {
         self.messages.iter().map(|(_, label)| label)
     }
 
-    pub fn queued_bytes(&self) -> usize {
+    pub(super) fn queued_bytes(&self) -> usize {
         (self.end() - self.acknowledged) as usize
     }
 
-    pub fn delay(&self) -> Duration {
+    pub(super) fn delay(&self) -> Duration {
         let windows = 1 + self.queued_bytes() / self.window_bytes();
         self.round_trip.smoothed().unwrap_or_default() * windows as u32
     }
 
-    pub fn progressed(&self) -> Option<Instant> {
+    pub(super) fn progressed(&self) -> Option<Instant> {
         self.progressed
     }
 
-    pub fn is_stalled(&self) -> bool {
+    pub(super) fn is_stalled(&self) -> bool {
         self.probes >= STALLED_PROBES
     }
 
-    pub fn is_acknowledged(&self) -> bool {
+    pub(crate) fn is_acknowledged(&self) -> bool {
         self.round_trip.smoothed().is_some() && !self.is_stalled()
     }
 
-    pub fn window_bytes(&self) -> usize {
+    pub(super) fn window_bytes(&self) -> usize {
         self.congestion.window_bytes()
     }
 
-    pub fn release(&mut self) {
+    pub(super) fn release(&mut self) {
         if self.messages.is_empty() {
             self.bytes = Vec::new();
             self.messages = VecDeque::new();

@@ -6,11 +6,11 @@ use crate::random::Random;
 use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keyring, RequestBody, Window};
 use std::collections::VecDeque;
 
-pub const NODE: NodeId = NodeId(1);
+pub(super) const NODE: NodeId = NodeId(1);
 /// The number of a request that fills only a part of a datagram.
 const SMALL: u64 = u64::MAX;
 
-pub struct End {
+pub(super) struct End {
     pub keyring: Keyring,
     pub packer: Packer,
     pub window: Window,
@@ -20,7 +20,7 @@ pub struct End {
 }
 
 /// A client and a node, and the datagrams between them, each with its arrival and its receiver, earliest first.
-pub struct Pair {
+pub(super) struct Pair {
     pub ends: [End; 2],
     in_flight: VecDeque<(Instant, usize, Vec<u8>)>,
     /// When the latest datagram of each end arrives.
@@ -39,7 +39,7 @@ pub struct Pair {
 
 /// The faults of the path between them.
 #[derive(Clone, Copy, Default, Debug)]
-pub struct Path {
+pub(super) struct Path {
     pub lost_percent: u64,
     pub delay_ms_max: u64,
     /// Each datagram of an end takes up to this much longer.
@@ -68,7 +68,7 @@ fn content(number: u64) -> Vec<u8> {
 }
 
 impl End {
-    pub fn new(own: NodeId, peer: NodeId, boot: u64) -> End {
+    pub(super) fn new(own: NodeId, peer: NodeId, boot: u64) -> End {
         let mut keyring = Keyring::new([], 0, own);
         keyring.add(NODE);
         let packer = Packer::new(&keyring.keys()[0], peer, boot, 0, DATAGRAM_BYTES_MIN);
@@ -76,7 +76,7 @@ impl End {
         End { keyring, packer, window: Window::default(), stream, arrived: Vec::new() }
     }
 
-    pub fn receive(&mut self, datagram: &[u8], now: Instant) {
+    pub(super) fn receive(&mut self, datagram: &[u8], now: Instant) {
         let mut frames = Vec::new();
         let (packet, _) = self.keyring.open(datagram, &mut frames).expect("it is authentic");
         if self.window.admit(packet.boot, packet.number) {
@@ -91,7 +91,7 @@ impl End {
 }
 
 impl Pair {
-    pub fn new() -> Pair {
+    pub(super) fn new() -> Pair {
         let ends = [End::new(CLIENT, NODE, 1), End::new(NODE, CLIENT, 1)];
         let now = Instant::now();
         Pair {
@@ -107,7 +107,7 @@ impl Pair {
         }
     }
 
-    pub fn send(&mut self, numbers: std::ops::Range<u64>) {
+    pub(super) fn send(&mut self, numbers: std::ops::Range<u64>) {
         let End { stream, packer, .. } = &mut self.ends[0];
         for number in numbers {
             let body = RequestBody::Write(&content(number));
@@ -120,7 +120,7 @@ impl Pair {
     }
 
     /// Queues a small request, and lets exactly this time pass.
-    pub fn send_small(&mut self, path: Path, pause: Duration) {
+    pub(crate) fn send_small(&mut self, path: Path, pause: Duration) {
         let body = RequestBody::Write(&content(SMALL));
         let request = Request { client: 1, number: SMALL, group: GroupId(0), body };
         self.ends[0].stream.push(request.group, SMALL, |bytes| request.encode(bytes));
@@ -133,7 +133,7 @@ impl Pair {
     }
 
     /// Runs until nothing is left to do, or for this time. Only the timers of the streams wake their ends.
-    pub fn run(&mut self, path: Path, duration: Duration) {
+    pub(super) fn run(&mut self, path: Path, duration: Duration) {
         let deadline = self.now + duration;
         while self.now < deadline {
             let Some(next) = self.next_event(path) else { return };
@@ -216,7 +216,7 @@ impl Pair {
 
     /// Keeps the client's stream busy. Returns the share of its uplink that has carried the contents of requests.
     /// Headers leave at most 0.81.
-    pub fn saturate(&mut self, path: Path, duration: Duration) -> f64 {
+    pub(crate) fn saturate(&mut self, path: Path, duration: Duration) -> f64 {
         let deadline = self.now + duration;
         self.ends[1].arrived.clear();
         self.waited_max = [Duration::ZERO; 2];
@@ -230,7 +230,7 @@ impl Pair {
         arrived_bits as f64 / (path.kbit_per_s.unwrap()[0] * duration.as_millis() as u64) as f64
     }
 
-    pub fn finish(&mut self, path: Path) -> &[u64] {
+    pub(super) fn finish(&mut self, path: Path) -> &[u64] {
         self.run(path, Duration::from_secs(600));
         assert_eq!(self.ends[0].stream.queued_bytes(), 0);
         &self.ends[1].arrived

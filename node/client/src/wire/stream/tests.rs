@@ -47,7 +47,7 @@ fn queue_for_a_silent_peer_is_dropped_and_the_stream_then_works_again() {
 #[test]
 fn no_message_arrives_twice_after_an_end_has_dropped_its_part() {
     let interruptions: [fn(&mut Pair); 3] = [
-        |pair| pair.ends[0].stream.drop_queue(),
+        |pair| pair.ends[0].stream.sender.reset(),
         |pair| pair.ends[1].stream.drop_incomplete(),
         |pair| {
             let arrived = std::mem::take(&mut pair.ends[1].arrived);

@@ -8,35 +8,35 @@ use quorate_core::protocol::{Ballot, Entries, Index, Leading, Message, NodeId, R
 use std::net::SocketAddr;
 
 /// The random generator of the properties. Prints its seed; `SEED=` sets it.
-pub struct Random(Rng);
+pub(super) struct Random(Rng);
 
-pub const KINDS: u64 = 16 + 5 + 17 + 3;
+pub(super) const KINDS: u64 = 16 + 5 + 17 + 3;
 
 impl Random {
-    pub fn seeded() -> Random {
+    pub(super) fn seeded() -> Random {
         let seed = std::env::var("SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(7);
         println!("SEED={seed}");
         Random(Rng::with_seed(seed))
     }
 
-    pub fn next(&mut self) -> u64 {
+    pub(super) fn next(&mut self) -> u64 {
         self.0.u64(..)
     }
 
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(super) fn below(&mut self, bound: u64) -> u64 {
         self.0.u64(..bound)
     }
 
-    pub fn bytes(&mut self, size_bytes_max: usize) -> Vec<u8> {
+    pub(super) fn bytes(&mut self, size_bytes_max: usize) -> Vec<u8> {
         (0..self.below(size_bytes_max as u64 + 1)).map(|_| self.next() as u8).collect()
     }
 
-    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+    pub(super) fn shuffle<T>(&mut self, items: &mut [T]) {
         self.0.shuffle(items);
     }
 
     /// Changes, removes or adds a few bytes anywhere.
-    pub fn damage(&mut self, bytes: &mut Vec<u8>) {
+    pub(super) fn damage(&mut self, bytes: &mut Vec<u8>) {
         for _ in 0..1 + self.below(3) {
             let position = self.below(bytes.len() as u64 + 1) as usize;
             match self.below(4) {
@@ -88,7 +88,7 @@ impl Random {
 
     /// Returns a message of a kind below [`KINDS`] with at most about `size_bytes_max` bytes of
     /// payload.
-    pub fn any(&mut self, kind: u64, size_bytes_max: usize) -> Any {
+    pub(super) fn any(&mut self, kind: u64, size_bytes_max: usize) -> Any {
         match kind {
             0..16 => Any::Node(self.message(kind, size_bytes_max)),
             16..21 => Any::Request(match kind {

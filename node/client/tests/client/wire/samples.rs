@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use quorate_client::wire::{Command, Operation, Reply, ResponseBody, SessionId};
 
 /// A message and the layout of its content: name and size of each field, `*` for the rest.
-pub struct Sample {
+pub(super) struct Sample {
     pub file: &'static str,
     pub layout: &'static str,
     pub message: Any,
@@ -26,7 +26,7 @@ const REPORT: Report = Report {
 };
 
 /// Returns a sample of each kind of frame, except fragments and tokens.
-pub fn all() -> Vec<Sample> {
+pub(super) fn all() -> Vec<Sample> {
     [nodes(), requests(), responses()].into_iter().flatten().collect()
 }
 

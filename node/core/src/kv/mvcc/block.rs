@@ -23,7 +23,7 @@ pub(super) struct Block {
 
 impl Block {
     /// `revisions`: the changes from revision `first` on.
-    pub fn new<'a>(first: Revision, revisions: impl Iterator<Item = &'a Changes>) -> Block {
+    pub(super) fn new<'a>(first: Revision, revisions: impl Iterator<Item = &'a Changes>) -> Block {
         let mut keys = Vec::with_capacity(CHANGES_PER_BLOCK);
         let mut large = Vec::new();
         let mut last = first - 1;
@@ -39,7 +39,7 @@ impl Block {
     }
 
     /// Fills `found` with revisions from `from` on, the latest first. Among them are all that change a key in `span`.
-    pub fn find(&self, span: Span<'_>, from: Revision, found: &mut Vec<Revision>) {
+    pub(super) fn find(&self, span: Span<'_>, from: Revision, found: &mut Vec<Revision>) {
         let rest = &self.keys[self.keys.partition_point(|(key, _)| **key < *span.key)..];
         let is_inside = |(key, _): &(Key, u32)| span.contains(key);
         let count =

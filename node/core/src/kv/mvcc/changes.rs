@@ -74,19 +74,19 @@ impl<'a> ChangeRef<'a> {
         ChangeRef { key, new: None, old: Some(old.bytes()), source: Source::Deleted(old) }
     }
 
-    pub fn to_change(self) -> Change {
+    pub(crate) fn to_change(self) -> Change {
         match self.source {
             Source::Listed(change) => change.clone(),
             Source::Deleted(old) => Change { new: None, old: Some(Pair::of((self.key, old))) },
         }
     }
 
-    pub fn old_stamp(self) -> Option<Stamp> {
+    pub(crate) fn old_stamp(self) -> Option<Stamp> {
         self.old.map(|stored| Stamp::split(stored).0)
     }
 
     /// The key, and the new and the old stamp with their values; empty if there is none.
-    pub fn fields(self) -> [&'a [u8]; 3] {
+    pub(super) fn fields(self) -> [&'a [u8]; 3] {
         [self.key, self.new.unwrap_or_default(), self.old.unwrap_or_default()]
     }
 }

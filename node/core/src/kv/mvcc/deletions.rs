@@ -39,7 +39,7 @@ struct Entry {
 }
 
 impl Deletions {
-    pub fn add(&mut self, key: &[u8], revision: Revision) {
+    pub(super) fn add(&mut self, key: &[u8], revision: Revision) {
         if self.entries.len() == COUNT_MAX {
             self.merge();
         }
@@ -48,7 +48,7 @@ impl Deletions {
     }
 
     /// False only if no key of `span` was deleted in these revisions.
-    pub fn may_include(&self, span: Span<'_>, revisions: Range<Revision>) -> bool {
+    pub(crate) fn may_include(&self, span: Span<'_>, revisions: Range<Revision>) -> bool {
         self.entries.iter().any(|Entry { prefix, first, last }| {
             let is_then = *first < revisions.end && *last >= revisions.start;
             is_then && (span.key.starts_with(prefix) || span.contains(prefix))
@@ -56,7 +56,7 @@ impl Deletions {
     }
 
     /// Appends the count, and the first revision, the last one and the prefix of each entry.
-    pub fn encode(&self, image: &mut Vec<u8>) {
+    pub(super) fn encode(&self, image: &mut Vec<u8>) {
         put_count(image, self.entries.len());
         for Entry { prefix, first, last } in &self.entries {
             image.extend_from_slice([first.to_le_bytes(), last.to_le_bytes()].as_flattened());
@@ -64,12 +64,15 @@ impl Deletions {
         }
     }
 
-    pub fn image_bytes(&self) -> u64 {
+    pub(super) fn image_bytes(&self) -> u64 {
         4 + self.size_bytes
     }
 
     /// Decodes what `encode` wrote at `revision`.
-    pub fn decode(from: &mut Reader<'_>, revision: Revision) -> Result<Deletions, Malformed> {
+    pub(super) fn decode(
+        from: &mut Reader<'_>,
+        revision: Revision,
+    ) -> Result<Deletions, Malformed> {
         let mut deletions = Deletions::default();
         for at in 0..from.u32()? as usize {
             let (first, last, prefix) = (from.i64()?, from.i64()?, from.bytes()?);

@@ -59,7 +59,7 @@ pub(super) struct History {
 
 impl History {
     /// Starts with the changes of one revision; none if they are unknown.
-    pub fn new(newest: Revision, changes: Option<Changes>, size_bytes_max: u64) -> History {
+    pub(super) fn new(newest: Revision, changes: Option<Changes>, size_bytes_max: u64) -> History {
         let mut history = History {
             revisions: Vector::new(),
             blocks: Vector::new(),
@@ -77,20 +77,20 @@ impl History {
     }
 
     /// Returns a history with the same limits that starts with a revision without changes.
-    pub fn emptied(&self, newest: Revision) -> History {
+    pub(super) fn emptied(&self, newest: Revision) -> History {
         let history = History::new(newest, Some(Changes::default()), self.size_bytes_max);
         History { default_bytes: self.default_bytes, ..history }
     }
 
     /// Sets the limit of this replica. What exceeds it becomes [surplus](History::surplus).
-    pub fn bound(&mut self, HistoryBounds { min_bytes, max_bytes }: HistoryBounds) {
+    pub(super) fn bound(&mut self, HistoryBounds { min_bytes, max_bytes }: HistoryBounds) {
         self.size_bytes_max = self.default_bytes.clamp(min_bytes, max_bytes);
         let charges = self.revisions.iter().map(|changes| self.charge(changes.size_bytes()));
         self.charged_bytes = charges.sum();
     }
 
     /// Adds the revision before the first, if there is room for it. Returns whether there was.
-    pub fn prepend(&mut self, changes: Changes) -> bool {
+    pub(super) fn prepend(&mut self, changes: Changes) -> bool {
         let size_bytes = changes.size_bytes();
         let has_room = self.size_bytes + size_bytes <= self.size_bytes_max;
         if has_room {
@@ -102,7 +102,7 @@ impl History {
     }
 
     /// Makes blocks of the revisions that were prepended.
-    pub fn index_front(&mut self) {
+    pub(crate) fn index_front(&mut self) {
         let mut end = self.blocks.front().map_or(self.newest + 1, |block| block.first);
         if self.blocks.is_empty() {
             self.unindexed = 0;
@@ -118,31 +118,31 @@ impl History {
         }
     }
 
-    pub fn newest(&self) -> Revision {
+    pub(super) fn newest(&self) -> Revision {
         self.newest
     }
 
     /// The lowest revision whose changes are known.
-    pub fn first(&self) -> Revision {
+    pub(super) fn first(&self) -> Revision {
         self.newest + 1 - self.revisions.len() as Revision
     }
 
     /// The lowest revision from which the rest has no more than the size of the history.
-    pub fn first_fitting(&self) -> Revision {
+    pub(crate) fn first_fitting(&self) -> Revision {
         let all = Horizon { revision: self.newest, floor: -1 };
         self.first() + self.surplus(all) as Revision
     }
 
-    pub fn size_bytes(&self) -> u64 {
+    pub(super) fn size_bytes(&self) -> u64 {
         self.size_bytes
     }
 
-    pub fn changes(&self, revision: Revision) -> Option<&Changes> {
+    pub(super) fn changes(&self, revision: Revision) -> Option<&Changes> {
         self.revisions.get(usize::try_from(revision.checked_sub(self.first())?).ok()?)
     }
 
     /// Returns the known revisions from `from` on that change a key in `span`, in order.
-    pub fn touching<'a>(
+    pub(crate) fn touching<'a>(
         &'a self,
         span: Span<'a>,
         from: Revision,
@@ -169,7 +169,7 @@ impl History {
     }
 
     /// Adds a revision, and drops the oldest ones if there is no room.
-    pub fn push(&mut self, changes: Changes) {
+    pub(super) fn push(&mut self, changes: Changes) {
         while self.charged_bytes > self.size_bytes_max {
             self.pop();
         }
@@ -196,7 +196,7 @@ impl History {
 
     /// The number of changes that the next `push` frees, beyond those for which it needs the room. Stops
     /// counting above `limit`.
-    pub fn cost(&self, limit: u64) -> u64 {
+    pub(super) fn cost(&self, limit: u64) -> u64 {
         let (mut cost, mut charged_bytes) = (0, self.charged_bytes);
         for at in 0..self.revisions.len() {
             if charged_bytes <= self.size_bytes_max || cost > limit {
@@ -212,7 +212,7 @@ impl History {
     /// Returns the number of the oldest revisions that were not needed at `horizon`: they are compacted, or
     /// exceed the size of the history. A watch may start at the floor, so that revision stays unless it is
     /// large.
-    pub fn surplus(&self, Horizon { revision, floor }: Horizon) -> usize {
+    pub(super) fn surplus(&self, Horizon { revision, floor }: Horizon) -> usize {
         let mut left_bytes = self.size_bytes;
         let is_surplus = |(at, changes): &(Revision, &Changes)| {
             let is_over = left_bytes > self.size_bytes_max;
@@ -223,7 +223,7 @@ impl History {
     }
 
     /// Drops this number of the oldest revisions.
-    pub fn forget(&mut self, count: usize) {
+    pub(super) fn forget(&mut self, count: usize) {
         let kept = self.revisions.split_off(count);
         for changes in &core::mem::replace(&mut self.revisions, kept) {
             self.subtract(changes);
@@ -231,17 +231,17 @@ impl History {
     }
 
     /// The changes that an image has: those of the newest revision, unless they are unknown or large.
-    pub fn imaged(&self) -> Option<&Changes> {
+    pub(crate) fn imaged(&self) -> Option<&Changes> {
         self.revisions.back().filter(|changes| changes.size_bytes() <= LARGE_BYTES)
     }
 
     /// The size of what `encode` passes on.
-    pub fn image_bytes(&self) -> u64 {
+    pub(super) fn image_bytes(&self) -> u64 {
         4 + fields(self.imaged()).map(|field| 4 + field.len() as u64).sum::<u64>()
     }
 
     /// Passes the [imaged](History::imaged) changes to `put`.
-    pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
+    pub(super) fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         let mut bytes = Vec::new();
         put_count(&mut bytes, self.imaged().map_or(0, Changes::len));
         fields(self.imaged()).for_each(|field| put_bytes(&mut bytes, field));
@@ -249,7 +249,7 @@ impl History {
     }
 
     /// Decodes what `encode` has passed on. Images of earlier releases have large revisions, too.
-    pub fn decode(from: &mut Reader<'_>) -> Result<Changes, Malformed> {
+    pub(super) fn decode(from: &mut Reader<'_>) -> Result<Changes, Malformed> {
         (0..from.u32()?).map(|_| read_change(from)).collect()
     }
 

@@ -47,26 +47,26 @@ impl Lease {
 }
 
 impl Leases {
-    pub fn get(&self, id: LeaseId) -> Option<&Lease> {
+    pub(super) fn get(&self, id: LeaseId) -> Option<&Lease> {
         self.live.get(&id)
     }
 
     /// Whether a key may name this lease.
-    pub fn admits(&self, id: LeaseId) -> bool {
+    pub(crate) fn admits(&self, id: LeaseId) -> bool {
         id == LeaseId::NONE || self.live.contains_key(&id)
     }
 
-    pub fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.live.len()
     }
 
     /// Returns the leases that were granted or renewed from `index` on, in that order.
-    pub fn renewed_from(&self, index: Index) -> impl Iterator<Item = (LeaseId, &Lease)> {
+    pub(crate) fn renewed_from(&self, index: Index) -> impl Iterator<Item = (LeaseId, &Lease)> {
         self.by_renewal.range(index..).map(|(_, id)| (*id, &self.live[id]))
     }
 
     /// Adds a lease. Returns false if it exists.
-    pub fn grant(&mut self, id: LeaseId, ttl_s: u64, index: Index) -> bool {
+    pub(super) fn grant(&mut self, id: LeaseId, ttl_s: u64, index: Index) -> bool {
         let is_new = !self.admits(id) && !self.by_renewal.contains_key(&index);
         if is_new {
             self.insert(id, Lease { ttl_s, renewed_at: index, keys: OrdSet::new() });
@@ -75,13 +75,13 @@ impl Leases {
     }
 
     /// Returns the seconds of the lease; none if it does not exist.
-    pub fn renew(&mut self, id: LeaseId, index: Index) -> Option<u64> {
+    pub(super) fn renew(&mut self, id: LeaseId, index: Index) -> Option<u64> {
         let Lease { ttl_s, keys, .. } = self.remove(id)?;
         self.insert(id, Lease { ttl_s, renewed_at: index, keys });
         Some(ttl_s)
     }
 
-    pub fn remove(&mut self, id: LeaseId) -> Option<Lease> {
+    pub(super) fn remove(&mut self, id: LeaseId) -> Option<Lease> {
         let lease = self.live.remove(&id)?;
         self.by_renewal.remove(&lease.renewed_at);
         self.digest.remove(lease.fingerprint(id));
@@ -89,7 +89,7 @@ impl Leases {
     }
 
     /// Moves `key` from one lease to another. Ignores a lease that does not exist.
-    pub fn reattach(&mut self, key: &Key, from: LeaseId, to: LeaseId) {
+    pub(crate) fn reattach(&mut self, key: &Key, from: LeaseId, to: LeaseId) {
         if from == to {
             return;
         }
@@ -102,7 +102,7 @@ impl Leases {
     }
 
     /// Appends the count, and each id, seconds and index, by ascending id.
-    pub fn encode(&self, image: &mut Vec<u8>) {
+    pub(super) fn encode(&self, image: &mut Vec<u8>) {
         put_count(image, self.live.len());
         for (id, Lease { ttl_s, renewed_at, .. }) in &self.live {
             image.extend_from_slice(
@@ -111,12 +111,12 @@ impl Leases {
         }
     }
 
-    pub fn image_bytes(&self) -> u64 {
+    pub(super) fn image_bytes(&self) -> u64 {
         4 + 3 * 8 * self.live.len() as u64
     }
 
     /// Decodes what `encode` wrote after `applied` entries. The leases have no keys yet.
-    pub fn decode(from: &mut Reader<'_>, applied: Index) -> Result<Leases, Malformed> {
+    pub(super) fn decode(from: &mut Reader<'_>, applied: Index) -> Result<Leases, Malformed> {
         let (mut leases, mut last) = (Leases::default(), None);
         for _ in 0..from.u32()? {
             let (id, ttl_s, index) = (LeaseId(from.i64()?), from.u64()?, from.index()?);

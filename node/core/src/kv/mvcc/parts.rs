@@ -30,7 +30,7 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    pub fn add(&mut self, index: Index, part: &[u8]) {
+    pub(super) fn add(&mut self, index: Index, part: &[u8]) {
         self.digest.add(fingerprint(index, part));
         self.size_bytes += HEAD_BYTES + part.len() as u64;
         self.by_index.insert(index, part.into());
@@ -40,7 +40,7 @@ impl Parts {
     }
 
     /// Removes these parts, and returns their bytes.
-    pub fn join(&mut self, indexes: &[Index]) -> Result<Vec<u8>, Refusal> {
+    pub(super) fn join(&mut self, indexes: &[Index]) -> Result<Vec<u8>, Refusal> {
         let parts: Vec<_> = indexes.iter().map(|index| self.remove(*index)).collect();
         let joined =
             parts.into_iter().collect::<Option<Vec<_>>>().ok_or(Refusal::PartsGone)?.concat();
@@ -48,7 +48,7 @@ impl Parts {
     }
 
     /// Appends the count, and each index and part.
-    pub fn encode(&self, image: &mut Vec<u8>) {
+    pub(super) fn encode(&self, image: &mut Vec<u8>) {
         put_count(image, self.by_index.len());
         for (index, part) in &self.by_index {
             image.extend_from_slice(&index.0.to_le_bytes());
@@ -56,12 +56,12 @@ impl Parts {
         }
     }
 
-    pub fn image_bytes(&self) -> u64 {
+    pub(super) fn image_bytes(&self) -> u64 {
         4 + self.size_bytes
     }
 
     /// Decodes what `encode` wrote after `applied` entries.
-    pub fn decode(from: &mut Reader<'_>, applied: Index) -> Result<Parts, Malformed> {
+    pub(super) fn decode(from: &mut Reader<'_>, applied: Index) -> Result<Parts, Malformed> {
         let (mut parts, mut last) = (Parts::default(), None);
         for _ in 0..from.u32()? {
             let (index, part) = (from.index()?, from.bytes()?);

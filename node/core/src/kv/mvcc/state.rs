@@ -41,7 +41,7 @@ pub(in super::super) struct State {
 
 impl State {
     /// Gives each key of a map of level 1 the revision 1. Takes time for each key.
-    pub fn upgrade(map: &mut Map, Upgrade { history_bytes }: Upgrade) -> State {
+    pub(crate) fn upgrade(map: &mut Map, Upgrade { history_bytes }: Upgrade) -> State {
         let stamp = Stamp { created: 1, modified: 1, version: 1, lease: LeaseId::NONE }.encode();
         let (plain, mut stored) = (core::mem::take(map), Vec::new());
         for (key, value) in plain.pairs.pairs_from(&[]) {
@@ -56,34 +56,39 @@ impl State {
         State { floor: -1, history, leases, parts, deletions, registry }
     }
 
-    pub fn revision(&self) -> Revision {
+    pub(crate) fn revision(&self) -> Revision {
         self.history.newest()
     }
 
     /// Whether an image must state that the changes of the newest revision are unknown. At revision 1, the
     /// keys show that.
-    pub fn lacks_newest(&self) -> bool {
+    pub(crate) fn lacks_newest(&self) -> bool {
         self.revision() > 1 && self.history.imaged().is_none()
     }
 
     /// Drops the revisions that were not needed at `horizon`. Returns whether there were any.
-    pub fn forget(&mut self, horizon: Horizon) -> bool {
+    pub(crate) fn forget(&mut self, horizon: Horizon) -> bool {
         let count = self.history.surplus(horizon);
         self.history.forget(count);
         count > 0
     }
 
-    pub fn bound_history(&mut self, bounds: HistoryBounds) {
+    pub(crate) fn bound_history(&mut self, bounds: HistoryBounds) {
         self.history.bound(bounds);
     }
 
     /// Returns the user's value in a value of the map.
-    pub fn value(stored: &[u8]) -> &[u8] {
+    pub(crate) fn value(stored: &[u8]) -> &[u8] {
         &stored[Stamp::BYTES..]
     }
 
     /// Runs the operation of the entry at `index`.
-    pub fn run(&mut self, map: &mut Map, index: Index, operation: &Operation<'_>) -> Receipt {
+    pub(crate) fn run(
+        &mut self,
+        map: &mut Map,
+        index: Index,
+        operation: &Operation<'_>,
+    ) -> Receipt {
         let before = self.revision();
         let ran = self.execute(map, index, operation);
         let (result, count) = (ran.map(|(holds, _)| holds), ran.map_or(0, |(_, count)| count));
@@ -91,13 +96,13 @@ impl State {
     }
 
     /// Runs a put of level 1, which detaches the key from its lease.
-    pub fn put(&mut self, map: &mut Map, key: &[u8], value: &[u8]) {
+    pub(crate) fn put(&mut self, map: &mut Map, key: &[u8], value: &[u8]) {
         let change = self.write(map, &Put { key, value, ..Put::default() });
         self.history.push(Changes::of([Part::One(change)]));
     }
 
     /// Runs a delete of level 1.
-    pub fn delete(&mut self, map: &mut Map, key: &[u8]) {
+    pub(crate) fn delete(&mut self, map: &mut Map, key: &[u8]) {
         let mut changes = Vec::new();
         self.erase_span(map, Span::of(key), &mut changes);
         self.commit(changes);
@@ -114,7 +119,7 @@ impl State {
     }
 
     /// Estimates the work of an operation, in changed keys. Stops counting above `limit`.
-    pub fn cost(&self, map: &Map, operation: &Operation<'_>, limit: u64) -> u64 {
+    pub(crate) fn cost(&self, map: &Map, operation: &Operation<'_>, limit: u64) -> u64 {
         let mut cost = self.history.cost(limit);
         let mut add = |span: Span<'_>| {
             let costs = span.pairs(&map.pairs).map(cost_of_pair);
@@ -143,18 +148,18 @@ impl State {
     }
 
     /// As [`State::cost`], for a command of level 1.
-    pub fn cost_of_key(&self, map: &Map, key: &[u8], limit: u64) -> u64 {
+    pub(crate) fn cost_of_key(&self, map: &Map, key: &[u8], limit: u64) -> u64 {
         self.history.cost(limit) + map.pairs.pair(key).map_or(1, cost_of_pair)
     }
 
-    pub fn digest(&self) -> Digest {
+    pub(crate) fn digest(&self) -> Digest {
         let mut digest = self.leases.digest.and(self.parts.digest).and(self.deletions.digest);
         let head = Fingerprint::named("level 2");
         digest.add(self.numbers().into_iter().fold(head, Fingerprint::number));
         digest.and(self.registry.digest())
     }
 
-    pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
+    pub(crate) fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         let mut bytes = self.numbers().map(u64::to_le_bytes).concat();
         self.leases.encode(&mut bytes);
         self.parts.encode(&mut bytes);
@@ -166,7 +171,7 @@ impl State {
         put(&bytes);
     }
 
-    pub fn image_bytes(&self) -> u64 {
+    pub(crate) fn image_bytes(&self) -> u64 {
         let lists =
             [self.leases.image_bytes(), self.parts.image_bytes(), self.deletions.image_bytes()];
         4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes() + self.registry.image_bytes()
@@ -174,7 +179,7 @@ impl State {
 
     /// Decodes what `encode` wrote after `applied` entries, beside `map`. `lacks_newest`: as that method
     /// returned.
-    pub fn decode(
+    pub(crate) fn decode(
         from: &mut Reader<'_>,
         map: &Map,
         applied: Index,

@@ -125,7 +125,7 @@ impl<'a> Txn<'a> {
     }
 
     /// Whether any branch has a put.
-    pub fn may_put(&self) -> bool {
+    pub(crate) fn may_put(&self) -> bool {
         self.steps().any(|step| match step {
             Step::Range(_) | Step::Delete(_) => false,
             Step::Put(_) => true,

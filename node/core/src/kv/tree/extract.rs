@@ -20,7 +20,7 @@ pub(in super::super) struct Extract {
 
 impl Extract {
     /// Returns the pairs with these keys, which must ascend and be in `tree`.
-    pub fn of<'a>(tree: &Tree, keys: impl Iterator<Item = &'a [u8]>) -> Extract {
+    pub(crate) fn of<'a>(tree: &Tree, keys: impl Iterator<Item = &'a [u8]>) -> Extract {
         let mut extract = Extract::default();
         let mut keys = keys.peekable();
         let mut positions = Vec::with_capacity(COUNT_MAX);
@@ -45,7 +45,7 @@ impl Extract {
     }
 
     /// Adds a pair whose key follows all others.
-    pub fn push(&mut self, key: &[u8], value: impl NewValue) {
+    pub(crate) fn push(&mut self, key: &[u8], value: impl NewValue) {
         self.count(key, value.as_bytes());
         let last = self.leaves.last_mut().and_then(Arc::get_mut);
         match last {
@@ -61,22 +61,22 @@ impl Extract {
     }
 
     /// The number of pairs.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.count
     }
 
     /// The size of all keys and values.
-    pub fn size_bytes(&self) -> u64 {
+    pub(crate) fn size_bytes(&self) -> u64 {
         self.size_bytes
     }
 
     /// Returns all pairs, in order.
-    pub fn pairs(&self) -> impl DoubleEndedIterator<Item = (&[u8], Value<'_>)> {
+    pub(crate) fn pairs(&self) -> impl DoubleEndedIterator<Item = (&[u8], Value<'_>)> {
         self.leaves.iter().flat_map(|node| pairs_of(node))
     }
 
     /// Returns the pairs from key `from` on, in order.
-    pub fn pairs_from<'a>(
+    pub(crate) fn pairs_from<'a>(
         &'a self,
         from: &[u8],
     ) -> impl Iterator<Item = (&'a [u8], Value<'a>)> + use<'a> {

@@ -27,7 +27,7 @@ pub(in super::super) struct Accept {
 
 impl Accept {
     /// Starts the phase with `adopted` entries.
-    pub fn begin(adopted: Index, adopted_ballot: Ballot) -> Accept {
+    pub(crate) fn begin(adopted: Index, adopted_ballot: Ballot) -> Accept {
         Accept {
             adopted,
             adopted_ballot,
@@ -42,7 +42,7 @@ impl Accept {
     /// Whether there is room for another entry. Entries that are decided but not on this replica's
     /// disk still take room: the other replicas can go on without this disk, while everything that
     /// waits for it accumulates here. A log that cannot be trimmed yet takes room as well.
-    pub fn has_room(&self, config: &Config, acceptor: &Acceptor) -> bool {
+    pub(crate) fn has_room(&self, config: &Config, acceptor: &Acceptor) -> bool {
         let durable = match acceptor.durable.accepted_ballot == acceptor.accepted_ballot {
             true => acceptor.durable.accepted,
             false => self.adopted,
@@ -59,7 +59,7 @@ impl Accept {
 
     /// Offers the leader's log to a follower that has promised, from the index up to which both
     /// logs agree.
-    pub fn offer<M: StateMachine>(
+    pub(crate) fn offer<M: StateMachine>(
         &self,
         config: &Config,
         acceptor: &Acceptor,

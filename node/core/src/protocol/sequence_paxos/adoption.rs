@@ -153,7 +153,7 @@ impl<P> Default for OutOfOrder<P> {
 }
 
 impl<P> OutOfOrder<P> {
-    pub fn keep(&mut self, position: u64, piece: P, last: bool) {
+    pub(super) fn keep(&mut self, position: u64, piece: P, last: bool) {
         self.0.insert(position, (piece, last));
         if self.0.len() > OUT_OF_ORDER_MAX {
             // The last piece is the least useful. The next one in sequence must never be dropped.
@@ -169,7 +169,7 @@ impl<P> OutOfOrder<P> {
     }
 
     /// Takes out the earliest piece, if it starts at or before `end`.
-    pub fn next(&mut self, end: u64) -> Option<(u64, P, bool)> {
+    pub(super) fn next(&mut self, end: u64) -> Option<(u64, P, bool)> {
         let first = self.0.first_entry().filter(|entry| *entry.key() <= end)?;
         let (position, (piece, last)) = first.remove_entry();
         Some((position, piece, last))
@@ -185,7 +185,7 @@ impl Fetch {
 
 impl<M: StateMachine> Adoption<M> {
     /// Creates an adoption that has not started, and has no snapshot.
-    pub fn none() -> Adoption<M> {
+    pub(crate) fn none() -> Adoption<M> {
         Adoption {
             ballot: Ballot::NONE,
             source: NodeId::default(),
@@ -205,13 +205,13 @@ impl<M: StateMachine> Adoption<M> {
     }
 
     /// Ends the adoption. Returns one that has not started, but holds its snapshot.
-    pub fn stop(&mut self) -> Adoption<M> {
+    pub(crate) fn stop(&mut self) -> Adoption<M> {
         let Adoption { bridge, is_later, .. } = core::mem::replace(self, Adoption::none());
         Adoption { bridge, is_later, ..Adoption::none() }
     }
 
     /// Starts the adoption with a first pull, unless nothing is missing.
-    pub fn begin(&mut self, config: &Config, offer: Offer, out: &mut Output<M>) {
+    pub(crate) fn begin(&mut self, config: &Config, offer: Offer, out: &mut Output<M>) {
         let Offer { ballot, source, accepted_ballot, from, end, first } = offer;
         let Adoption { bridge: kept, is_later, .. } = core::mem::replace(self, Adoption::none());
         let is_history = !ballot.is_raised();
@@ -242,27 +242,27 @@ impl<M: StateMachine> Adoption<M> {
 
     /// Records an offer of the decided entries up to `end`, from a replica that has promised
     /// `promised`.
-    pub fn offered(&mut self, end: Index, promised: Ballot) {
+    pub(crate) fn offered(&mut self, end: Index, promised: Ballot) {
         self.offered = self.offered.max((end, promised));
     }
 
     /// Whether a log is being pulled.
-    pub fn is_under_way(&self) -> bool {
+    pub(crate) fn is_under_way(&self) -> bool {
         self.ballot != Ballot::NONE
     }
 
     /// Whether the decided entries of a later roster are being pulled.
-    pub fn is_history(&self) -> bool {
+    pub(crate) fn is_history(&self) -> bool {
         self.is_under_way() && !self.ballot.is_raised()
     }
 
     /// The ballot for which a log is being pulled.
-    pub fn ballot(&self) -> Ballot {
+    pub(crate) fn ballot(&self) -> Ballot {
         self.ballot
     }
 
     /// The replica that has the log.
-    pub fn source(&self) -> NodeId {
+    pub(crate) fn source(&self) -> NodeId {
         self.source
     }
 
@@ -293,7 +293,13 @@ impl<M: StateMachine> Adoption<M> {
     }
 
     /// Handles pulled entries: stages those in sequence, and requests the next ones.
-    pub fn pulled(&mut self, config: &Config, from: NodeId, message: Message, out: &mut Output<M>) {
+    pub(crate) fn pulled(
+        &mut self,
+        config: &Config,
+        from: NodeId,
+        message: Message,
+        out: &mut Output<M>,
+    ) {
         let Message::Pulled { ballot, accepted_ballot, index, entries, last } = message else {
             unreachable!("dispatched by kind");
         };
@@ -324,7 +330,7 @@ impl<M: StateMachine> Adoption<M> {
 
     /// Requests a snapshot in place of the staged entries, if they exceed `limit_bytes` and a snapshot can cover them.
     /// `decided`: as far as the source is known to have decided.
-    pub fn limit_staged(
+    pub(crate) fn limit_staged(
         &mut self,
         config: &Config,
         limit_bytes: u64,
@@ -341,7 +347,13 @@ impl<M: StateMachine> Adoption<M> {
     }
 
     /// Handles a piece of a snapshot. Saves the image if it is complete.
-    pub fn piece(&mut self, config: &Config, from: NodeId, message: Message, out: &mut Output<M>) {
+    pub(crate) fn piece(
+        &mut self,
+        config: &Config,
+        from: NodeId,
+        message: Message,
+        out: &mut Output<M>,
+    ) {
         let Message::SnapshotPiece {
             accepted_ballot,
             index,
@@ -400,7 +412,7 @@ impl<M: StateMachine> Adoption<M> {
     }
 
     /// Takes `state`, which the driver has decoded from the snapshot that is being saved.
-    pub fn restored(&mut self, index: Index, state: State<M>) {
+    pub(crate) fn restored(&mut self, index: Index, state: State<M>) {
         if let Bridge::Saving(saving) = &mut self.bridge
             && saving.index == index
         {
@@ -410,7 +422,13 @@ impl<M: StateMachine> Adoption<M> {
 
     /// Handles the report that `image` is durable. If it is the pulled one, the adoption continues
     /// with the entries after it.
-    pub fn saved(&mut self, config: &Config, index: Index, image: &Image, out: &mut Output<M>) {
+    pub(crate) fn saved(
+        &mut self,
+        config: &Config,
+        index: Index,
+        image: &Image,
+        out: &mut Output<M>,
+    ) {
         if self.bridge == Bridge::Outdated(index) {
             (self.bridge, self.silent_ticks) = (Bridge::Fetching(Fetch::from(self.source)), 0);
             if self.is_under_way() {
@@ -453,7 +471,7 @@ impl<M: StateMachine> Adoption<M> {
 
     /// Records that pieces from `peer` are arriving. Pulls are still repeated, because the pieces may be for
     /// another group.
-    pub fn note_arriving(&mut self, peer: NodeId) {
+    pub(crate) fn note_arriving(&mut self, peer: NodeId) {
         let holder = match &self.bridge {
             Bridge::Fetching(fetch) => fetch.holder,
             _ => self.source,
@@ -465,7 +483,12 @@ impl<M: StateMachine> Adoption<M> {
 
     /// Counts a retransmission tick, and pulls again if the source is silent. False if the adoption
     /// should end. A snapshot is then pulled from the other peers that are not suspected.
-    pub fn retry(&mut self, config: &Config, detectors: &[Detector], out: &mut Output<M>) -> bool {
+    pub(crate) fn retry(
+        &mut self,
+        config: &Config,
+        detectors: &[Detector],
+        out: &mut Output<M>,
+    ) -> bool {
         // A heartbeat round takes about three of these ticks, so a source gets several of its round trips.
         let source = config.members.position(self.source);
         if self.skipped_ticks < source.map_or(0, |source| detectors[source].round_trip_ticks()) {
@@ -500,18 +523,18 @@ impl<M: StateMachine> Adoption<M> {
     /// Whether the source has trimmed the next entries to pull. `first`: where the log of `node` starts
     /// now. Only the source counts, even if others have trimmed more: changing to one means to pull
     /// its later snapshot, and so on without end, if a snapshot is taken while the one before is pulled.
-    pub fn is_trimmed(&self, node: NodeId, first: Index) -> bool {
+    pub(crate) fn is_trimmed(&self, node: NodeId, first: Index) -> bool {
         let pulls_entries = matches!(self.bridge, Bridge::NotNeeded | Bridge::Saved(_));
         node == self.source && pulls_entries && self.staged_end < first
     }
 
     /// Whether a pulled snapshot is being saved.
-    pub fn is_saving(&self) -> bool {
+    pub(crate) fn is_saving(&self) -> bool {
         matches!(self.bridge, Bridge::Saving(_) | Bridge::Outdated(_))
     }
 
     /// Whether a pulled snapshot is being saved, or is saved.
-    pub fn has_snapshot(&self) -> bool {
+    pub(crate) fn has_snapshot(&self) -> bool {
         self.is_saving() || matches!(self.bridge, Bridge::Saved(_))
     }
 
@@ -523,7 +546,7 @@ impl<M: StateMachine> Adoption<M> {
     }
 
     /// The log to install, once it is complete.
-    pub fn finish(&mut self) -> Option<Adopted<M>> {
+    pub(crate) fn finish(&mut self) -> Option<Adopted<M>> {
         if !self.is_complete() {
             return None;
         }

@@ -45,7 +45,12 @@ pub(in super::super) enum Phase<M> {
 impl<M: StateMachine> Leader<M> {
     /// Starts the prepare phase of `ballot`, which was promised in the same step. `adoption`: the
     /// last one, which may hold a snapshot.
-    pub fn new(config: &Config, ballot: Ballot, boot: u64, adoption: Adoption<M>) -> Leader<M> {
+    pub(crate) fn new(
+        config: &Config,
+        ballot: Ballot,
+        boot: u64,
+        adoption: Adoption<M>,
+    ) -> Leader<M> {
         Leader {
             ballot,
             phase: Phase::Prepare(Prepare::begin(config, adoption)),
@@ -58,7 +63,7 @@ impl<M: StateMachine> Leader<M> {
 
     /// Sends the prepare messages once this replica's own promise is durable. Returns the adopted
     /// log once it is complete. `is_full`: whether the log must be trimmed before it may grow.
-    pub fn prepare(
+    pub(crate) fn prepare(
         &mut self,
         config: &Config,
         acceptor: &mut Acceptor,
@@ -82,7 +87,7 @@ impl<M: StateMachine> Leader<M> {
 
     /// Determines from the `report` of a follower what it needs next. The report may have arrived
     /// in any message.
-    pub fn reconcile(
+    pub(crate) fn reconcile(
         &mut self,
         config: &Config,
         acceptor: &Acceptor,
@@ -137,7 +142,12 @@ impl<M: StateMachine> Leader<M> {
 
     /// Starts the accept phase with the adopted log: offers it to the followers that have promised,
     /// and processes the queued requests.
-    pub fn become_accepting(&mut self, config: &Config, acceptor: &Acceptor, out: &mut Output<M>) {
+    pub(crate) fn become_accepting(
+        &mut self,
+        config: &Config,
+        acceptor: &Acceptor,
+        out: &mut Output<M>,
+    ) {
         let adopted = acceptor.log.accepted();
         assert_eq!(acceptor.accepted_ballot, self.ballot, "the log was adopted for this ballot");
         let Phase::Prepare(prepare) = &mut self.phase else {
@@ -159,7 +169,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Handles a request of a client: a write joins the batch, a read waits for a confirmation.
-    pub fn request(
+    pub(crate) fn request(
         &mut self,
         config: &Config,
         acceptor: &Acceptor,
@@ -202,7 +212,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Appends a stop-sign, as the last entry of the batch. The log is sealed from now on.
-    pub fn append_stop_sign(
+    pub(crate) fn append_stop_sign(
         &mut self,
         acceptor: &mut Acceptor,
         stop_sign: &[u8],
@@ -215,7 +225,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Appends the batch to the log: one record, and one allocation for disk, log and messages.
-    pub fn seal_batch(&mut self, acceptor: &mut Acceptor, out: &mut Output<M>) {
+    pub(crate) fn seal_batch(&mut self, acceptor: &mut Acceptor, out: &mut Output<M>) {
         if let Phase::Accept(accept) = &mut self.phase
             && !accept.batch.is_empty()
         {
@@ -224,37 +234,37 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Records that the first `accepted` entries of the log are durable at `peer`.
-    pub fn accepted(&mut self, acceptor: &Acceptor, peer: usize, accepted: Index) {
+    pub(crate) fn accepted(&mut self, acceptor: &Acceptor, peer: usize, accepted: Index) {
         if matches!(self.phase, Phase::Accept(_)) && accepted <= acceptor.log.accepted() {
             self.peers[peer].accepted(accepted, acceptor.log.first());
         }
     }
 
     /// Records that `peer` has replied to a heartbeat.
-    pub fn replied(&mut self, peer: usize) {
+    pub(crate) fn replied(&mut self, peer: usize) {
         self.peers[peer].replied();
     }
 
-    pub fn is_late(&self, peer: usize) -> bool {
+    pub(crate) fn is_late(&self, peer: usize) -> bool {
         self.peers[peer].is_late
     }
 
-    pub fn set_late(&mut self, peer: usize, is_late: bool) {
+    pub(crate) fn set_late(&mut self, peer: usize, is_late: bool) {
         self.peers[peer].is_late = is_late;
     }
 
     /// The entries that `peer` has accepted durably; none unless it gets the entries as they come.
-    pub fn acked(&self, peer: usize) -> Option<Index> {
+    pub(crate) fn acked(&self, peer: usize) -> Option<Index> {
         let progress = &self.peers[peer];
         (progress.stage == Stage::Accepting).then_some(progress.acked)
     }
 
-    pub fn set_reliable(&mut self, peer: usize, is_reliable: bool) {
+    pub(crate) fn set_reliable(&mut self, peer: usize, is_reliable: bool) {
         self.peers[peer].is_reliable = is_reliable;
     }
 
     /// Records the first entry that the transport is still delivering to `peer`; none if it has delivered all.
-    pub fn set_in_transit(&mut self, peer: usize, first: Option<Index>) {
+    pub(crate) fn set_in_transit(&mut self, peer: usize, first: Option<Index>) {
         let progress = &mut self.peers[peer];
         if first.is_some() {
             progress.postpone();
@@ -267,7 +277,12 @@ impl<M: StateMachine> Leader<M> {
     /// Returns the requests whose entries have reached a quorum since the last call, and were in the log by then.
     /// They wait only for disks. Entries that are far ahead of the `applied` ones do not count, because then the
     /// disks or the processor are too slow for the load.
-    pub fn take_delivered(&mut self, config: &Config, log: &Log, applied: Index) -> Vec<Origin> {
+    pub(crate) fn take_delivered(
+        &mut self,
+        config: &Config,
+        log: &Log,
+        applied: Index,
+    ) -> Vec<Origin> {
         let Phase::Accept(accept) = &mut self.phase else { return Vec::new() };
         let aged = core::mem::replace(&mut accept.end_at_report, log.accepted());
         let delivered = of_quorum(config, &self.peers, aged, Progress::delivered).min(aged);
@@ -283,7 +298,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Whether entries must still reach a quorum, or this replica.
-    pub fn awaits_entries(&self, acceptor: &Acceptor) -> bool {
+    pub(crate) fn awaits_entries(&self, acceptor: &Acceptor) -> bool {
         match &self.phase {
             Phase::Prepare(prepare) => {
                 prepare.adoption.is_under_way() && !prepare.adoption.is_saving()
@@ -294,7 +309,7 @@ impl<M: StateMachine> Leader<M> {
 
     /// Decides the entries that a quorum has accepted under this ballot. This replica counts with
     /// its durable entries, like every other one.
-    pub fn decide(&self, config: &Config, acceptor: &mut Acceptor) {
+    pub(crate) fn decide(&self, config: &Config, acceptor: &mut Acceptor) {
         if !matches!(self.phase, Phase::Accept(_)) {
             return;
         }
@@ -305,7 +320,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Sends new entries to each follower, as far as its window allows.
-    pub fn send_accepts(
+    pub(crate) fn send_accepts(
         &mut self,
         config: &Config,
         acceptor: &Acceptor,
@@ -347,13 +362,13 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// The next entry of each follower that gets the entries as they come.
-    pub fn next_entries(&self) -> impl Iterator<Item = Index> {
+    pub(crate) fn next_entries(&self) -> impl Iterator<Item = Index> {
         let accepting = self.peers.iter().filter(|progress| progress.stage == Stage::Accepting);
         accepting.map(|progress| progress.next)
     }
 
     /// The number of entries of earlier leaderships; none until they are known.
-    pub fn adopted(&self) -> Option<Index> {
+    pub(crate) fn adopted(&self) -> Option<Index> {
         match &self.phase {
             Phase::Accept(accept) => Some(accept.adopted),
             Phase::Prepare(_) => None,
@@ -361,7 +376,12 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Sends the decided index to each follower that has entries to apply, and got it with no accept.
-    pub fn send_decisions(&mut self, config: &Config, acceptor: &Acceptor, out: &mut Output<M>) {
+    pub(crate) fn send_decisions(
+        &mut self,
+        config: &Config,
+        acceptor: &Acceptor,
+        out: &mut Output<M>,
+    ) {
         let (ballot, decided) = (self.ballot, acceptor.decided);
         for (peer, node) in config.peers() {
             let progress = &mut self.peers[peer];
@@ -375,7 +395,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Renews the offer to a follower that pulled entries which were trimmed since.
-    pub fn offer_again(
+    pub(crate) fn offer_again(
         &mut self,
         config: &Config,
         acceptor: &Acceptor,
@@ -391,7 +411,12 @@ impl<M: StateMachine> Leader<M> {
 
     /// Sends the decided index to all followers, at the end of a roster: those that accepted the
     /// stop-sign then enter the next one, too. If a message is lost, they pull the history.
-    pub fn announce_decided(&self, config: &Config, acceptor: &Acceptor, out: &mut Output<M>) {
+    pub(crate) fn announce_decided(
+        &self,
+        config: &Config,
+        acceptor: &Acceptor,
+        out: &mut Output<M>,
+    ) {
         let (ballot, decided) = (self.ballot, acceptor.decided);
         for (_, node) in config.peers() {
             out.send(config, node, Message::Decide { ballot, decided });
@@ -399,12 +424,12 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Whether the prepare phase is complete.
-    pub fn is_accepting(&self) -> bool {
+    pub(crate) fn is_accepting(&self) -> bool {
         matches!(self.phase, Phase::Accept(_))
     }
 
     /// Whether `peer` has acknowledged almost all entries: at most one window is missing.
-    pub fn has_entries(&self, config: &Config, acceptor: &Acceptor, peer: usize) -> bool {
+    pub(crate) fn has_entries(&self, config: &Config, acceptor: &Acceptor, peer: usize) -> bool {
         let (progress, log) = (&self.peers[peer], &acceptor.log);
         let end_bytes = log.position_bytes(log.accepted());
         progress.stage == Stage::Accepting
@@ -414,7 +439,7 @@ impl<M: StateMachine> Leader<M> {
 
     /// Whether the state of this role is consistent: the indexes recorded for each follower are in
     /// order and within the log, and each waiting request has an entry.
-    pub fn is_consistent(&self, config: &Config, acceptor: &Acceptor) -> bool {
+    pub(crate) fn is_consistent(&self, config: &Config, acceptor: &Acceptor) -> bool {
         let accepted = acceptor.log.accepted();
         let within = |(peer, _): (usize, NodeId)| {
             let progress: &Progress = &self.peers[peer];
@@ -433,7 +458,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Repeats what is not acknowledged, at each retransmission tick, at growing intervals.
-    pub fn retransmit(
+    pub(crate) fn retransmit(
         &mut self,
         config: &Config,
         acceptor: &Acceptor,
@@ -492,7 +517,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Whether anything is unacknowledged.
-    pub fn is_outstanding(&self, config: &Config, acceptor: &Acceptor) -> bool {
+    pub(crate) fn is_outstanding(&self, config: &Config, acceptor: &Acceptor) -> bool {
         let outstanding = |(peer, _): (usize, NodeId)| {
             self.peers[peer].is_outstanding(&acceptor.log, acceptor.decided)
         };
@@ -504,7 +529,7 @@ impl<M: StateMachine> Leader<M> {
     /// The content of a heartbeat to a follower. None while this replica's own promise is not
     /// durable. `accepted` counts the entries sent to the follower: those that its window still
     /// holds back are not missing there.
-    pub fn leading(&self, acceptor: &Acceptor, peer: usize) -> Option<Leading> {
+    pub(crate) fn leading(&self, acceptor: &Acceptor, peer: usize) -> Option<Leading> {
         let progress = &self.peers[peer];
         let accepted = match self.phase {
             Phase::Prepare(_) => Index::ZERO,
@@ -516,12 +541,12 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Whether the entry at `index` is from an earlier leadership.
-    pub fn has_adopted(&self, index: Index) -> bool {
+    pub(crate) fn has_adopted(&self, index: Index) -> bool {
         self.adopted().is_some_and(|adopted| index < adopted)
     }
 
     /// The request for the entry at `index`, which is being applied.
-    pub fn origin_of(&mut self, index: Index) -> Option<Origin> {
+    pub(crate) fn origin_of(&mut self, index: Index) -> Option<Origin> {
         match &mut self.phase {
             Phase::Accept(accept) if accept.origins_start == index => {
                 accept.origins_start = index.plus(1);
@@ -532,7 +557,7 @@ impl<M: StateMachine> Leader<M> {
     }
 
     /// Ends the leadership: redirects all waiting requests to `successor`.
-    pub fn resign(self, successor: Option<NodeId>, out: &mut Output<M>) {
+    pub(crate) fn resign(self, successor: Option<NodeId>, out: &mut Output<M>) {
         let reads: Vec<Origin> = self.reads.origins().collect();
         let writes: Vec<Origin> = match self.phase {
             Phase::Prepare(prepare) => prepare.queued.iter().map(|queued| queued.origin).collect(),

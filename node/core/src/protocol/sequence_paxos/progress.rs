@@ -62,13 +62,13 @@ const HALVINGS_MAX: u32 = 8;
 impl Progress {
     /// Records that the follower sent a message: it runs, so retransmissions need not become rarer.
     /// It may still lack entries, so this does not postpone the next retransmission.
-    pub fn received(&mut self) {
+    pub(super) fn received(&mut self) {
         self.backoff_ticks = 0;
     }
 
     /// Records a heartbeat reply. If only acknowledgements were lost, the follower sees no gap and
     /// reports none, so it gets no further entry until the next retransmission.
-    pub fn replied(&mut self) {
+    pub(super) fn replied(&mut self) {
         if self.stage == Stage::Accepting {
             self.backoff_ticks = self.backoff_ticks.min(ALIVE_BACKOFF_TICKS_MAX);
         }
@@ -76,7 +76,7 @@ impl Progress {
 
     /// Records that the follower has accepted `accepted` entries of the leader, whose log starts at
     /// `first`.
-    pub fn accepted(&mut self, accepted: Index, first: Index) {
+    pub(super) fn accepted(&mut self, accepted: Index, first: Index) {
         self.received();
         let needs_snapshot = matches!(self.stage, Stage::Syncing(_)) && accepted < first;
         if self.stage != Stage::Accepting && !needs_snapshot {
@@ -95,7 +95,7 @@ impl Progress {
     }
 
     /// Records that the entries before `next` were sent, with the index `decided`.
-    pub fn sent(&mut self, next: Index, decided: Index) {
+    pub(super) fn sent(&mut self, next: Index, decided: Index) {
         if self.acked == self.next {
             self.quiet_ticks = 0;
         }
@@ -103,7 +103,7 @@ impl Progress {
     }
 
     /// Records that the sent entries are still on their way.
-    pub fn postpone(&mut self) {
+    pub(super) fn postpone(&mut self) {
         if self.stage == Stage::Accepting {
             self.quiet_ticks = 0;
         }
@@ -111,7 +111,7 @@ impl Progress {
 
     /// Sends again from `index` on, but only once until something is acknowledged or a
     /// retransmission is due.
-    pub fn rewind(&mut self, index: Index) {
+    pub(super) fn rewind(&mut self, index: Index) {
         if index < self.next && !self.rewound {
             self.next = index.max(self.acked);
             self.received = self.received.min(self.next);
@@ -121,17 +121,17 @@ impl Progress {
     }
 
     /// The entries that have arrived at the follower.
-    pub fn delivered(&self) -> Index {
+    pub(super) fn delivered(&self) -> Index {
         self.acked.max(self.received.min(self.next))
     }
 
     /// Bytes that may be on their way: fewer if a slow follower or a lossy link drops them.
-    pub fn window_bytes(&self, full_bytes: u64) -> u64 {
+    pub(super) fn window_bytes(&self, full_bytes: u64) -> u64 {
         (full_bytes >> self.halvings).max(1)
     }
 
     /// Counts a retransmission tick. True if unacknowledged messages must be sent again.
-    pub fn is_due(&mut self, log: &Log) -> bool {
+    pub(super) fn is_due(&mut self, log: &Log) -> bool {
         let position = |index: Index| log.position_bytes(index.max(log.first()));
         let writing_ticks = (position(self.next) - position(self.acked)) / BYTES_PER_TICK;
         let has_lost_nothing = self.stage == Stage::Accepting && !self.rewound;
@@ -149,12 +149,12 @@ impl Progress {
 
     /// Whether the follower has not acknowledged, or not been sent, the whole log and the decided
     /// index.
-    pub fn is_outstanding(&self, log: &Log, decided: Index) -> bool {
+    pub(crate) fn is_outstanding(&self, log: &Log, decided: Index) -> bool {
         self.stage != Stage::Accepting || self.acked < log.accepted() || self.decided_sent < decided
     }
 
     /// The report that the follower would send, as far as the leader knows.
-    pub fn as_report(&self, ballot: Ballot) -> Report {
+    pub(crate) fn as_report(&self, ballot: Ballot) -> Report {
         Report {
             promised: ballot,
             accepted_ballot: ballot,

@@ -13,7 +13,7 @@ use super::super::meter::{RECEIVED_BYTES, SENT_BYTES};
 use super::super::routes::{self, Method};
 use crate::front::{Front, State};
 
-pub fn write(page: &mut Page, front: &Front, state: &State) {
+pub(super) fn write(page: &mut Page, front: &Front, state: &State) {
     let (size_bytes, help) =
         (state.store.memory_bytes(), "Size of the keys and leases, as the quota counts it.");
     page.gauge("etcd_mvcc_db_total_size_in_bytes", help, size_bytes);

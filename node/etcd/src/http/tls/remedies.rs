@@ -2,7 +2,7 @@
 
 /// Which end has failed to be accepted, or to accept the other.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Peer {
+pub(crate) enum Peer {
     /// A client of this node.
     Client,
     /// The etcd whose keys are copied.
@@ -41,7 +41,7 @@ const CAUSES: [(&str, &str); 9] = [
 ];
 
 /// Returns the line about a failed handshake with `peer`, whose error has this text.
-pub fn explained(error: &str, peer: Peer) -> String {
+pub(crate) fn explained(error: &str, peer: Peer) -> String {
     if let Some((_, cause)) = CAUSES.into_iter().find(|(part, _)| error.contains(part)) {
         return cause.to_owned();
     }

@@ -37,7 +37,7 @@ const IP_ADDRESS: u32 = 7;
 
 /// The machines that a certificate names.
 #[derive(Default, PartialEq, Eq, Debug)]
-pub struct Hosts {
+pub(crate) struct Hosts {
     pub addresses: Vec<IpAddr>,
     /// In lower case. One may start with `*.`.
     pub names: Vec<String>,
@@ -45,7 +45,7 @@ pub struct Hosts {
 
 /// The certificates of a file. Each is accepted itself, and that of an authority also signs others.
 #[derive(Debug)]
-pub struct Trust {
+pub(super) struct Trust {
     certificates: Vec<Trusted>,
     names: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
@@ -60,7 +60,7 @@ struct Trusted {
 }
 
 impl Trust {
-    pub fn new(certificates: Vec<CertificateDer<'static>>) -> Result<Trust, Error> {
+    pub(super) fn new(certificates: Vec<CertificateDer<'static>>) -> Result<Trust, Error> {
         let mut all = RootCertStore::empty();
         certificates.iter().try_for_each(|it| all.add(it.clone()))?;
         let trusted = |der| Trusted::parse(der).ok_or(Error::from(CertificateError::BadEncoding));
@@ -121,7 +121,7 @@ impl Trusted {
 }
 
 /// Returns the common name of the subject; as in Go, the last of several.
-pub fn common_name(der: &CertificateDer<'_>) -> Option<String> {
+pub(super) fn common_name(der: &CertificateDer<'_>) -> Option<String> {
     let fields = signed_fields(der)?;
     let has_version = fields.first()?.tag().is_context_specific();
     let sets = elements(fields.get(4 + usize::from(has_version))?.value())?;
@@ -134,7 +134,7 @@ pub fn common_name(der: &CertificateDer<'_>) -> Option<String> {
 }
 
 /// Returns the alternative names of the subject; `None` if the certificate is malformed.
-pub fn hosts(der: &CertificateDer<'_>) -> Option<Hosts> {
+pub(super) fn hosts(der: &CertificateDer<'_>) -> Option<Hosts> {
     let mut hosts = Hosts::default();
     for extension in extensions(&signed_fields(der)?).unwrap_or_default() {
         let parts = elements(extension.value())?;
@@ -258,12 +258,12 @@ impl ServerCertVerifier for Trust {
 
 /// Accepts any server that has the key of its certificate.
 #[derive(Debug)]
-pub struct Unverified {
+pub(super) struct Unverified {
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Unverified {
-    pub fn new() -> Unverified {
+    pub(super) fn new() -> Unverified {
         Unverified { algorithms: provider().signature_verification_algorithms }
     }
 }

@@ -12,7 +12,7 @@ const DEPTH_MAX: u32 = 32;
 /// The largest page, with those that it fills. etcd puts a few values into one.
 const PAGE_BYTES_MAX: u64 = 512 << 20;
 
-pub struct Reader {
+pub(crate) struct Reader {
     file: File,
     meta: Meta,
 }
@@ -30,7 +30,7 @@ struct Walk<'a> {
 
 impl Reader {
     /// `None` if this is no file of bbolt.
-    pub fn open(file: File) -> Option<Reader> {
+    pub(crate) fn open(file: File) -> Option<Reader> {
         let read = |at: u64| {
             let mut bytes = [0; Meta::BYTES];
             file.read_exact_at(&mut bytes, at + HEADER_BYTES as u64).ok()?;
@@ -43,12 +43,12 @@ impl Reader {
     }
 
     /// The size that the file must have.
-    pub fn size_bytes(&self) -> u64 {
+    pub(crate) fn size_bytes(&self) -> u64 {
         self.meta.size_bytes()
     }
 
     /// Passes the pairs of a bucket to `visitor`, the last one first. Returns whether the bucket exists.
-    pub fn visit(&self, bucket: &str, visitor: Visitor<'_>) -> io::Result<bool> {
+    pub(crate) fn visit(&self, bucket: &str, visitor: Visitor<'_>) -> io::Result<bool> {
         let (mut found, pages_left) = (None, self.meta.pages);
         let mut find = |name: &[u8], value: &[u8]| {
             found = found.take().or((name == bucket.as_bytes()).then(|| value.to_vec()));

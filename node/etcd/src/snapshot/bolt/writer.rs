@@ -10,7 +10,7 @@ const FREE_LIST: u16 = 16;
 /// The flag of an element whose value is a bucket.
 const IS_BUCKET: u32 = 1;
 
-pub struct Writer<W> {
+pub(crate) struct Writer<W> {
     out: W,
     pages: u64,
     /// The name and the value of each finished bucket.
@@ -26,7 +26,7 @@ struct Node {
 
 impl<W: Write> Writer<W> {
     /// `meta`: what [`Writer::finish`] returns for these contents; anything in a run that only finds that out.
-    pub fn new(out: W, meta: Meta) -> io::Result<Writer<W>> {
+    pub(crate) fn new(out: W, meta: Meta) -> io::Result<Writer<W>> {
         let mut writer = Writer { out, pages: 0, buckets: Vec::new() };
         for transaction in 0..2 {
             writer.put_page(META, 0, &Meta { transaction, ..meta }.encode())?;
@@ -36,7 +36,7 @@ impl<W: Write> Writer<W> {
     }
 
     /// Writes a bucket. The names of buckets must ascend, and so must the keys of each.
-    pub fn bucket(
+    pub(crate) fn bucket(
         &mut self,
         name: &str,
         pairs: impl Iterator<Item = (Vec<u8>, Vec<u8>)>,
@@ -46,7 +46,7 @@ impl<W: Write> Writer<W> {
         Ok(())
     }
 
-    pub fn finish(mut self) -> io::Result<Meta> {
+    pub(crate) fn finish(mut self) -> io::Result<Meta> {
         let buckets = std::mem::take(&mut self.buckets);
         let root = self.tree(buckets.into_iter(), IS_BUCKET)?;
         Ok(Meta { page_bytes: PAGE_BYTES as u32, root, pages: self.pages, transaction: 0 })

@@ -12,7 +12,7 @@ const LIMIT_BYTES_MIN: usize = BLOCK_BYTES;
 /// Bounds the memory. A stream never has more in flight.
 const LIMIT_BYTES_MAX: usize = 8 << 20;
 
-pub struct Backlog {
+pub(super) struct Backlog {
     size_bytes: usize,
     limit_bytes: usize,
     timeout: Duration,
@@ -21,7 +21,7 @@ pub struct Backlog {
 }
 
 /// A request in the backlog.
-pub struct Started {
+pub(super) struct Started {
     time: Instant,
     size_bytes: usize,
     /// The size of the backlog at that time, with this request.
@@ -29,24 +29,24 @@ pub struct Started {
 }
 
 impl Backlog {
-    pub fn new(timeout: Duration) -> Backlog {
+    pub(super) fn new(timeout: Duration) -> Backlog {
         Backlog { size_bytes: 0, limit_bytes: LIMIT_BYTES_MIN, timeout, latency_min: timeout }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.size_bytes == 0
     }
 
-    pub fn has_room(&self) -> bool {
+    pub(super) fn has_room(&self) -> bool {
         self.size_bytes < self.limit_bytes
     }
 
-    pub fn start(&mut self, size_bytes: usize, now: Instant) -> Started {
+    pub(super) fn start(&mut self, size_bytes: usize, now: Instant) -> Started {
         self.size_bytes += size_bytes;
         Started { time: now, size_bytes, backlog_bytes: self.size_bytes }
     }
 
-    pub fn finish(&mut self, started: Started, now: Instant) {
+    pub(super) fn finish(&mut self, started: Started, now: Instant) {
         self.size_bytes -= started.size_bytes;
         let latency = now - started.time;
         self.latency_min = self.latency_min.min(latency);

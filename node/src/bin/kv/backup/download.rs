@@ -14,7 +14,7 @@ use super::backlog::{Backlog, Started};
 /// The tag of the request that is not for a numbered page. The others have the number as their tag.
 const UNNUMBERED: u64 = u64::MAX;
 
-pub struct Download {
+pub(super) struct Download {
     /// Its requests have no deadline, because each waits for those before it, and for the reader of the backup.
     pipeline: Pipeline,
     /// The longest wait for any reply.
@@ -37,7 +37,7 @@ pub struct Download {
 
 impl Download {
     /// Has a copy made with all writes that are acknowledged now. Also returns its first page.
-    pub fn start(kv: &Kv, group: GroupId, flag: u64) -> Result<(Download, Page), Stop> {
+    pub(super) fn start(kv: &Kv, group: GroupId, flag: u64) -> Result<(Download, Page), Stop> {
         let mut download = Download {
             pipeline: Pipeline::connect(&kv.cluster, kv.secret.as_ref(), Duration::MAX)?,
             timeout: kv.timeout,
@@ -60,7 +60,7 @@ impl Download {
     }
 
     /// Returns the next page, which starts at `from`. None if the node has lost the copy, or does not reply.
-    pub fn next_page(&mut self, from: &[u8]) -> Option<Page> {
+    pub(super) fn next_page(&mut self, from: &[u8]) -> Option<Page> {
         self.read_ahead();
         self.returned += 1;
         if self.returned <= self.requested
@@ -72,12 +72,12 @@ impl Download {
     }
 
     /// Returns the leases, for [`pages::leases`]. None if the node has lost the copy.
-    pub fn leases(&mut self) -> Result<Option<Vec<u8>>, Stop> {
+    pub(super) fn leases(&mut self) -> Result<Option<Vec<u8>>, Stop> {
         self.list(pages::OF_LEASES, pages::LEASE_BYTES)
     }
 
     /// Returns the users and roles, as a block of pairs. None if the node has lost the copy.
-    pub fn users(&mut self) -> Result<Option<Vec<u8>>, Stop> {
+    pub(super) fn users(&mut self) -> Result<Option<Vec<u8>>, Stop> {
         self.list(pages::OF_LEASES | pages::OF_LEVEL_2, 1)
     }
 

@@ -18,7 +18,7 @@ const PROGRAM: &str = "quorate-etcd";
 const BOLT_MAGIC: ([u8; 4], u64) = (0xED0C_DAED_u32.to_le_bytes(), 16);
 
 /// Whether this seems to be a snapshot of etcd.
-pub fn is_snapshot(file: &Path) -> bool {
+pub(super) fn is_snapshot(file: &Path) -> bool {
     let mut magic = [0; 4];
     file.is_file()
         && File::open(file).and_then(|file| file.read_exact_at(&mut magic, BOLT_MAGIC.1)).is_ok()
@@ -27,7 +27,7 @@ pub fn is_snapshot(file: &Path) -> bool {
 
 impl Kv {
     /// Copies the keys and leases of a running etcd into the cluster, which must be empty.
-    pub fn restore_from_etcd(&mut self, etcd: &Etcd) -> Result<Report, Stop> {
+    pub(crate) fn restore_from_etcd(&mut self, etcd: &Etcd) -> Result<Report, Stop> {
         let mut command = Command::new(program());
         command.args(["export", "--timeout-ms", &self.timeout.as_millis().to_string()]);
         for (flag, file) in

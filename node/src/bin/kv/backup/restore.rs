@@ -33,7 +33,7 @@ const MARK_OF_A_USER: &str = "no restore was running: a client had written the k
 
 /// The revision at which a restored cluster continues.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Continuation {
+pub(crate) enum Continuation {
     ByClock,
     /// By the clock, but at least at this revision.
     AtLeast(Revision),
@@ -51,7 +51,7 @@ pub(super) enum Target {
 impl Kv {
     /// Writes all pairs of a backup into the cluster, which must be empty. `skips_hash`: whether a snapshot of etcd
     /// may lack its hash.
-    pub fn restore(&mut self, file: &Path, skips_hash: bool) -> Result<Report, Stop> {
+    pub(crate) fn restore(&mut self, file: &Path, skips_hash: bool) -> Result<Report, Stop> {
         if !is_stream(file) && etcd::is_snapshot(file) {
             return self.restore_snapshot(file, skips_hash);
         }
@@ -73,7 +73,7 @@ impl Kv {
     }
 
     /// Removes the marks, and no other key.
-    pub fn unlock(&mut self) -> Result<Report, Stop> {
+    pub(crate) fn unlock(&mut self) -> Result<Report, Stop> {
         let marks = self.find_marks()?;
         if marks.is_empty() {
             let text = "the cluster is not locked; nothing has changed";
@@ -95,7 +95,7 @@ impl Kv {
     }
 
     /// Whether a group soon replies that it has the mark. That explains why other requests get no result.
-    pub fn is_restoring(&self) -> bool {
+    pub(crate) fn is_restoring(&self) -> bool {
         let timeout = MARK_TIMEOUT_MIN + self.timeout.saturating_sub(ORDINARY_TIMEOUT_MAX) / 4;
         let pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), timeout);
         let Ok(mut pipeline) = pipeline else { return false };

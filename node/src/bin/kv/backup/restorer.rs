@@ -61,7 +61,7 @@ pub(super) struct Restorer {
 }
 
 impl Restorer {
-    pub fn new(kv: &Kv, count: u64) -> Result<Restorer, Stop> {
+    pub(super) fn new(kv: &Kv, count: u64) -> Result<Restorer, Stop> {
         let is_interrupted = Arc::default();
         for signal in [SIGINT, SIGTERM] {
             signal_hook::flag::register(signal, Arc::clone(&is_interrupted))?;
@@ -86,12 +86,12 @@ impl Restorer {
     }
 
     /// The number of keys that were restored so far.
-    pub fn restored(&self) -> u64 {
+    pub(super) fn restored(&self) -> u64 {
         self.progress.pairs
     }
 
     /// Sets the marks, or takes them over from an earlier attempt, which then cannot write any more.
-    pub fn set_marks(&mut self) -> Result<(), Stop> {
+    pub(super) fn set_marks(&mut self) -> Result<(), Stop> {
         let value = &mark::value(self.proposer.client());
         for key in &self.marks.clone() {
             self.submit(Request::Put { key, value }, key.len(), 0)?;
@@ -100,7 +100,7 @@ impl Restorer {
     }
 
     /// Waits for all writes, and then opens the cluster to clients.
-    pub fn remove_marks(&mut self) -> Result<(), Stop> {
+    pub(super) fn remove_marks(&mut self) -> Result<(), Stop> {
         self.flush()?;
         // If another attempt has taken over and finished, the deletion would succeed without a mark.
         for key in &self.marks.clone() {
@@ -116,18 +116,18 @@ impl Restorer {
     }
 
     /// Writes a key of format 1.
-    pub fn create(&mut self, key: &[u8], value: &[u8]) -> Result<(), Stop> {
+    pub(super) fn create(&mut self, key: &[u8], value: &[u8]) -> Result<(), Stop> {
         // Not a put, which could replace what a client has written just before the mark.
         let request = Request::Cas { key, old: None, new: value };
         self.submit(request, key.len() + value.len(), RESTORES_KEYS)
     }
 
-    pub fn delete_unless_mark(&mut self, key: &[u8]) -> Result<(), Stop> {
+    pub(super) fn delete_unless_mark(&mut self, key: &[u8]) -> Result<(), Stop> {
         if mark::is_key(key) { Ok(()) } else { self.submit(Request::Delete { key }, key.len(), 0) }
     }
 
     /// Raises the revision, and compacts all before it. With `if_empty`, the receipt may be a refusal.
-    pub fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
+    pub(super) fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
         self.flush()?;
         self.receipt = None;
         let waited =
@@ -135,7 +135,7 @@ impl Restorer {
         self.receipt.ok_or_else(|| waited.expect_err("each finished operation has a receipt"))
     }
 
-    pub fn propose(&mut self, operation: &Operation<'_>) -> Result<(), Stop> {
+    pub(super) fn propose(&mut self, operation: &Operation<'_>) -> Result<(), Stop> {
         let mut encoded = Vec::new();
         operation.encode(&mut encoded);
         if encoded.len() > JOINED_BYTES_MAX {
@@ -148,7 +148,7 @@ impl Restorer {
     }
 
     /// Waits until all requests have finished.
-    pub fn flush(&mut self) -> Result<(), Stop> {
+    pub(super) fn flush(&mut self) -> Result<(), Stop> {
         self.wait_until(Backlog::is_empty)
     }
 
@@ -178,7 +178,7 @@ impl Restorer {
     }
 
     /// The error for a restore that cannot continue.
-    pub fn stopped(&self, why: impl fmt::Display) -> Stop {
+    pub(super) fn stopped(&self, why: impl fmt::Display) -> Stop {
         Stop::unknown(format!(
             "stopped after {} of {}: {why}. The cluster may hold a part of the backup, and then refuses clients; run kv \
              restore again",

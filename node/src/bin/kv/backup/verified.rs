@@ -24,7 +24,7 @@ const DELETE: &str = "delete this key where the backup was made, and make anothe
 const RAISE: &str = "raise the limit in all copies of its cluster file, and restart the nodes";
 
 /// A complete backup within the limits, which can be read again.
-pub struct Verified {
+pub(super) struct Verified {
     file: File,
     name: PathBuf,
     /// The number of pairs, without those of reserved keys.
@@ -34,7 +34,7 @@ pub struct Verified {
 }
 
 impl Verified {
-    pub fn of_file(path: &Path, limits: &Limits) -> Result<Verified, Stop> {
+    pub(super) fn of_file(path: &Path, limits: &Limits) -> Result<Verified, Stop> {
         if path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
             return Err(Stop::refused(format!(
                 "{} is not a regular file; write it to a file first, or pipe it into: kv restore -",
@@ -49,7 +49,7 @@ impl Verified {
     }
 
     /// Verifies a stream. It can be read only once, so it is copied to a temporary file.
-    pub fn of_stream(stream: File, name: &Path, limits: &Limits) -> Result<Verified, Stop> {
+    pub(super) fn of_stream(stream: File, name: &Path, limits: &Limits) -> Result<Verified, Stop> {
         let mut reader = Reader::of_stream(stream, name).map_err(Stop::failed)?;
         let dir = std::env::temp_dir();
         let failed = |error: io::Error| {
@@ -69,7 +69,7 @@ impl Verified {
     }
 
     /// Returns a reader at the start. An earlier one must not be used any more.
-    pub fn reader(&self) -> Result<Reader, Unusable> {
+    pub(super) fn reader(&self) -> Result<Reader, Unusable> {
         from_start(&self.file, &self.name)
     }
 }

@@ -8,7 +8,7 @@ use rustyline::hint::Hinter;
 use rustyline::validate::Validator;
 use rustyline::{Context, Helper};
 
-pub struct Commands;
+pub(super) struct Commands;
 
 impl Completer for Commands {
     type Candidate = String;

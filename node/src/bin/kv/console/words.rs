@@ -10,7 +10,7 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// A command, as far as it has been read.
 #[derive(Default)]
-pub struct Words {
+pub(super) struct Words {
     words: Vec<OsString>,
     /// The word that has started but not ended.
     word: Option<Vec<u8>>,
@@ -21,7 +21,7 @@ pub struct Words {
 impl Words {
     /// Adds a line, with its line feed unless the input ends without one. Returns the words if the
     /// command is complete; there are none in a blank line or a comment.
-    pub fn add(&mut self, mut line: &[u8]) -> Option<Vec<OsString>> {
+    pub(super) fn add(&mut self, mut line: &[u8]) -> Option<Vec<OsString>> {
         if self.words.is_empty() && self.word.is_none() {
             // Not only in the first line, because files may have been concatenated.
             line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
@@ -55,7 +55,7 @@ impl Words {
     }
 
     /// Returns what an incomplete command lacks, and the remedy.
-    pub fn lack(&self) -> String {
+    pub(super) fn lack(&self) -> String {
         match self.quote.map(char::from) {
             Some(quote) => {
                 format!(

@@ -11,7 +11,11 @@ use super::{Operator, report};
 
 impl Operator<'_> {
     /// Makes the nodes at `addresses` voters of all `groups`. Those that are not known get new ids.
-    pub fn add(&mut self, groups: &[GroupId], addresses: &[SocketAddr]) -> Result<Report, Stop> {
+    pub(super) fn add(
+        &mut self,
+        groups: &[GroupId],
+        addresses: &[SocketAddr],
+    ) -> Result<Report, Stop> {
         self.check_layout()?;
         let is_repeated = |at: &usize| addresses[..*at].contains(&addresses[*at]);
         if let Some(at) = (0..addresses.len()).find(is_repeated) {
@@ -50,7 +54,7 @@ impl Operator<'_> {
     }
 
     /// Makes learners voters, in all their groups.
-    pub fn promote(&mut self, kv: &Kv, nodes: &[NodeId]) -> Result<Report, Stop> {
+    pub(super) fn promote(&mut self, kv: &Kv, nodes: &[NodeId]) -> Result<Report, Stop> {
         let mut learners = BTreeMap::<GroupId, Vec<_>>::new();
         for node in nodes {
             for group in kv.groups_of(*node) {

@@ -8,7 +8,7 @@ use super::{Operator, Views, views_of};
 
 impl Kv {
     /// Fails unless each member of the only group, even a learner, replies. Only a release that supports this level can.
-    pub fn check_members_for_level(&self, level: u8) -> Result<(), Stop> {
+    pub(crate) fn check_members_for_level(&self, level: u8) -> Result<(), Stop> {
         let mut operator = Operator::new(self);
         let (views, _, view) = operator.led_before_changes(GroupId(0))?;
         let obstacles = |views: &Views| -> Vec<String> {
@@ -26,7 +26,7 @@ impl Kv {
     }
 
     /// Whether the leader of the only group reports that a user has written the mark of a restore.
-    pub fn has_mark_of_a_user(&self) -> Result<bool, Stop> {
+    pub(crate) fn has_mark_of_a_user(&self) -> Result<bool, Stop> {
         Ok(Operator::new(self).led_before_changes(GroupId(0))?.2.has_mark_of_a_user)
     }
 }

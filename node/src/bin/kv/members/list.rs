@@ -15,7 +15,7 @@ use super::{Operator, View, Views, up, views_of};
 
 impl Operator<'_> {
     /// Lists the members of each group.
-    pub fn list(&mut self, groups: &[GroupId], wait: bool) -> Result<Report, Stop> {
+    pub(super) fn list(&mut self, groups: &[GroupId], wait: bool) -> Result<Report, Stop> {
         let (mut text, mut json) = (String::new(), Vec::new());
         let awaited =
             if wait { groups.to_vec() } else { self.led_groups(groups)?.0.into_keys().collect() };

@@ -7,7 +7,7 @@ use super::{Operator, View, report};
 
 impl Operator<'_> {
     /// Removes `nodes` from those of `groups` that still list them.
-    pub fn remove(&mut self, groups: &[GroupId], nodes: &[NodeId]) -> Result<Report, Stop> {
+    pub(super) fn remove(&mut self, groups: &[GroupId], nodes: &[NodeId]) -> Result<Report, Stop> {
         self.check_layout()?;
         let views = groups.iter().map(|group| self.led(*group).map(|(.., view)| view));
         let views: Vec<View> = views.collect::<Result<_, Stop>>()?;

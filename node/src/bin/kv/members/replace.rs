@@ -13,7 +13,7 @@ use super::{Operator, View, Views, report, up, views_of};
 
 impl Operator<'_> {
     /// Lists the disk on which `node` runs now, and `address` if it moves, in each of `groups`.
-    pub fn replace(
+    pub(super) fn replace(
         &mut self,
         groups: &[GroupId],
         node: NodeId,

@@ -23,7 +23,7 @@ impl Upkeep {
     }
 
     /// Whether a group must not ask for a snapshot, because that cannot fit.
-    pub fn withholds_pulls(&self, group: &Group, now: Instant) -> bool {
+    pub(crate) fn withholds_pulls(&self, group: &Group, now: Instant) -> bool {
         self.refuses_image(group, now, PULL_PAUSE)
     }
 
@@ -51,7 +51,7 @@ impl Groups {
     }
 
     /// Takes the announcement of a peer.
-    pub fn set_shortage(&mut self, peer: NodeId, shortage: Option<Shortage>) {
+    pub(crate) fn set_shortage(&mut self, peer: NodeId, shortage: Option<Shortage>) {
         if self.upkeep.shortages.receive(peer, shortage, self.now) {
             self.upkeep.check_soon(self.now);
         }
@@ -95,7 +95,7 @@ impl Groups {
     }
 
     /// Passes the shortage of this node to `announce`, with each member, if that is due.
-    pub fn announce_shortage(&mut self, mut announce: impl FnMut(NodeId, Option<Shortage>)) {
+    pub(crate) fn announce_shortage(&mut self, mut announce: impl FnMut(NodeId, Option<Shortage>)) {
         if !self.upkeep.shortages.start_announcement(self.now) {
             return;
         }

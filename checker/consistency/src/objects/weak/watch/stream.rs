@@ -23,7 +23,7 @@ pub(super) struct Disorder {
 }
 
 impl Stream {
-    pub fn of(watch: &Watch) -> Result<Stream, Disorder> {
+    pub(super) fn of(watch: &Watch) -> Result<Stream, Disorder> {
         let mut stream = Stream::default();
         for message in &watch.messages {
             match message {
@@ -97,7 +97,7 @@ impl Stream {
     }
 
     /// The revision of the last event.
-    pub fn last(&self) -> Option<Revision> {
+    pub(super) fn last(&self) -> Option<Revision> {
         self.revisions.last().map(|(revision, _)| *revision)
     }
 }

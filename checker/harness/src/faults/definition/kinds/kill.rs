@@ -58,7 +58,7 @@ pub const POWER_LOSS: Kind = Kind(&Row {
 });
 
 /// The largest process of each node is killed, as if memory had run out. The node may then end.
-pub const MEMORY: Kind = Kind(&Row {
+pub(crate) const MEMORY: Kind = Kind(&Row {
     needs_only_signals: true,
     spaced_weight: Some(0.6),
     needs: Needs::Processes,

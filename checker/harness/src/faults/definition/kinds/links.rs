@@ -18,7 +18,7 @@ use super::{
 use crate::proxy::LinkFaults;
 
 /// Datagrams are dropped, often several in a row.
-pub const LOSS: Kind = Kind(&Row { affects_only_messages: true, ..row("loss") });
+pub(crate) const LOSS: Kind = Kind(&Row { affects_only_messages: true, ..row("loss") });
 /// Datagrams are delayed.
 pub const DELAY: Kind = Kind(&Row {
     affects_only_messages: true,
@@ -32,7 +32,7 @@ pub const DUPLICATE: Kind = Kind(&Row {
     ..row("duplicate")
 });
 /// Datagrams arrive out of order.
-pub const REORDER: Kind = Kind(&Row { affects_only_messages: true, ..row("reorder") });
+pub(crate) const REORDER: Kind = Kind(&Row { affects_only_messages: true, ..row("reorder") });
 /// Datagrams are changed or truncated.
 pub const CORRUPT: Kind = Kind(&Row { needs: Needs::Checksums, ..row("corrupt") });
 /// TCP connections are reset.

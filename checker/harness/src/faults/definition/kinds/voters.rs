@@ -17,7 +17,7 @@ use super::{cut_off, reached};
 use crate::faults::definition::EventKind;
 use crate::proxy::Triggered;
 
-pub const VARIANT: &str = "kill-voters";
+pub(crate) const VARIANT: &str = "kill-voters";
 
 /// The interval of checks of the vote trigger. It is so short that the voters have not yet received
 /// anything from the new leader.
@@ -25,13 +25,13 @@ const TRIGGER_MS: u64 = 1;
 
 /// Returns the fault if it is possible. It also cuts links, so it needs the kind [`PARTITION`], and at
 /// least three nodes.
-pub fn possible(kind: Kind, options: &Options) -> Option<Fault> {
+pub(crate) fn possible(kind: Kind, options: &Options) -> Option<Fault> {
     let may_cut = options.kinds.contains(&PARTITION) && options.nodes.len() > 2;
     (options.sees_votes && may_cut).then(|| Fault::new(kind).named(VARIANT))
 }
 
 #[derive(Default)]
-pub struct KillVoters {
+pub(crate) struct KillVoters {
     /// Whether the vote trigger of the proxy is set.
     waits_for_votes: bool,
     /// The latest start of the last phase, and its link faults.

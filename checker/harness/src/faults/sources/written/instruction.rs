@@ -267,7 +267,7 @@ fn aim_text(written: &str) -> String {
 
 impl Instruction {
     /// The line that heals the fault of this request.
-    pub fn heal(request: FaultRequest) -> Instruction {
+    pub(super) fn heal(request: FaultRequest) -> Instruction {
         let aim = request.aim.map(|aim| aim.to_string()).unwrap_or_default();
         Instruction::Heal { kind: Some(request.kind), aim }
     }

@@ -6,10 +6,10 @@ use std::vec::Vec;
 
 use super::*;
 
-pub type Map = BTreeMap<Vec<u8>, Pair>;
+pub(crate) type Map = BTreeMap<Vec<u8>, Pair>;
 
 #[derive(Clone)]
-pub struct Model {
+pub(crate) struct Model {
     /// The map at each revision from 1, and the changes that led to it.
     pub revisions: Vec<Rc<(Map, Vec<Change>)>>,
     pub floor: Revision,
@@ -17,19 +17,19 @@ pub struct Model {
 }
 
 impl Model {
-    pub fn new() -> Model {
+    pub(crate) fn new() -> Model {
         Model { revisions: vec![Default::default()], floor: -1, leases: BTreeMap::new() }
     }
 
-    pub fn revision(&self) -> Revision {
+    pub(crate) fn revision(&self) -> Revision {
         self.revisions.len() as Revision
     }
 
-    pub fn map(&self) -> &Map {
+    pub(crate) fn map(&self) -> &Map {
         &self.revisions.last().unwrap().0
     }
 
-    pub fn txn(&mut self, txn: &Txn<'_>) -> Result<TxnReply, Refusal> {
+    pub(crate) fn txn(&mut self, txn: &Txn<'_>) -> Result<TxnReply, Refusal> {
         let (mut map, mut changes, mut refusals) = (self.map().clone(), Vec::new(), Vec::new());
         let reply = self.run(txn, &mut map, &mut changes, &mut refusals);
         // Puts are checked before reads.
@@ -41,7 +41,7 @@ impl Model {
         Ok(reply)
     }
 
-    pub fn revoke(&mut self, lease: LeaseId) -> Result<(), Refusal> {
+    pub(crate) fn revoke(&mut self, lease: LeaseId) -> Result<(), Refusal> {
         self.leases.remove(&lease).ok_or(Refusal::NoLease)?;
         let mut map = self.map().clone();
         let gone = map.extract_if(.., |_, pair| pair.stamp().lease == lease);

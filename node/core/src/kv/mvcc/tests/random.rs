@@ -6,26 +6,26 @@ const LONG: &[u8] = &[b'c'; 150];
 const KEYS: [&[u8]; 7] = [b"a", b"a\0", b"ab", b"b", LONG, b"d", b"\xff"];
 const VALUES: [&[u8]; 4] = [b"", b"1", b"2", LONG];
 
-pub fn pick<T: Copy>(random: &mut Random, items: &[T]) -> T {
+pub(crate) fn pick<T: Copy>(random: &mut Random, items: &[T]) -> T {
     items[random.below(items.len() as u64) as usize]
 }
 
-pub fn lease(random: &mut Random) -> LeaseId {
+pub(crate) fn lease(random: &mut Random) -> LeaseId {
     LeaseId(pick(random, &[-1, 1, 2]))
 }
 
 /// Zero, or a revision near `now`.
-pub fn revision(random: &mut Random, now: Revision) -> Revision {
+pub(crate) fn revision(random: &mut Random, now: Revision) -> Revision {
     let near = (now + 1 - random.below(12) as Revision).max(0);
     pick(random, &[0, 0, near])
 }
 
-pub fn span(random: &mut Random) -> Span<'static> {
+pub(crate) fn span(random: &mut Random) -> Span<'static> {
     let (key, end) = (pick(random, &KEYS), pick(random, &KEYS));
     Span { key, end: pick(random, &[b"", b"", b"\0", end, end]) }
 }
 
-pub fn put(random: &mut Random) -> Put<'static> {
+pub(crate) fn put(random: &mut Random) -> Put<'static> {
     let (keeps_value, keeps_lease, lease) =
         (random.below(12) == 0, random.below(12) == 0, lease(random));
     Put {
@@ -38,7 +38,7 @@ pub fn put(random: &mut Random) -> Put<'static> {
     }
 }
 
-pub fn txn(random: &mut Random, now: Revision) -> Txn<'static> {
+pub(crate) fn txn(random: &mut Random, now: Revision) -> Txn<'static> {
     let compares = (0..random.below(3)).map(|_| compare(random, now)).collect();
     let mut branch = || (0..random.below(4)).map(|_| step(random, now)).collect();
     Txn { compares, success: branch(), failure: branch() }

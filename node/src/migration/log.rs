@@ -1,7 +1,6 @@
-//! Reads a log of format 1, and writes the segment that replaces it: see
-//! [`migration`](crate::migration).
+//! Reads a log of format 1, and writes the segment that replaces it.
 //!
-//! Format 1 differs from [`format`](mod@super::format) only in the version in the header, and in the
+//! Format 1 differs from [`format`](mod@crate::wal::format) only in the version in the header, and in the
 //! checkpoint, which contains the entries of its group:
 //!
 //! ```text
@@ -9,15 +8,15 @@
 //!                   snapshot u64, first u64, count u32, entries
 //! ```
 
-use super::format::{self, Bad, CHECKPOINT, Header, Item};
-use super::options::{Options, Position};
-use super::refused::Refused;
-use super::replay::{self, Layout, Taken};
-use super::segments;
 use crate::bytes::Reader;
 use crate::fields::entries;
 use crate::protocol::{Durable, GroupId, Malformed, NodeId, Summary};
 use crate::storage::{NewFile, Storage};
+use crate::wal::Refused;
+use crate::wal::format::{self, Bad, CHECKPOINT, Header, Item};
+use crate::wal::replay::{self, Layout, Taken};
+use crate::wal::segments;
+use crate::wal::{Options, Position};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
@@ -28,7 +27,7 @@ const LAYOUT: Layout = Layout { version: 1, take };
 const COPY_BYTES: usize = 1 << 20;
 
 /// The content of a log of either format.
-pub struct Content {
+pub(super) struct Content {
     /// The state of each group.
     pub groups: BTreeMap<GroupId, Durable>,
     /// The end of the last good record; none if there is no log.
@@ -38,7 +37,11 @@ pub struct Content {
 }
 
 /// Reads a log of format 1, or the segment that has replaced it. Changes nothing.
-pub fn read<S: Storage>(storage: &S, dir: &Path, options: Options) -> Result<Content, Refused> {
+pub(super) fn read<S: Storage>(
+    storage: &S,
+    dir: &Path,
+    options: Options,
+) -> Result<Content, Refused> {
     let (found, is_old) = match replay::inspect(storage, dir, options, LAYOUT) {
         Err(Refused::Version { found: format::VERSION, .. }) => {
             (replay::inspect(storage, dir, options, Layout::CURRENT)?, false)
@@ -51,7 +54,7 @@ pub fn read<S: Storage>(storage: &S, dir: &Path, options: Options) -> Result<Con
 
 /// Writes a segment that contains all `groups`, and so supersedes the log up to `end`. The file is
 /// durable, but still has its unfinished name. Returns its final name, and its end.
-pub fn write_replacement<S: Storage>(
+pub(crate) fn write_replacement<S: Storage>(
     storage: &S,
     dir: &Path,
     node: NodeId,
