@@ -8,7 +8,7 @@
 //! A [`Plan`] has a [`Target`], a [`Load`], [`Faults`], a [`Time`] and a [`Purpose`]. The phases of a run do not get
 //! the plan, but the [`Policy`] and their own part from `policy/parts.rs`. So the differences between kinds of runs
 //! end in this directory. Nothing here prints, reads a run or starts a process. Only `test_json.rs` knows the stored
-//! formats and the earlier releases.
+//! formats.
 //!
 //! - `target.rs`: the `Deployment` of a target is Quorate, a description, or a cluster that the
 //!   user runs.

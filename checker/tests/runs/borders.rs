@@ -101,6 +101,7 @@ fn uses_of(dir: &Path, root: &str, name: &str, others: &[String]) -> Vec<String>
 fn modules_use_only_those_below_them() {
     for (heading, dir, root) in [
         ("Layers of the checker", "src", "crate"),
+        ("Layers of the library for histories", "consistency/src", "crate"),
         ("Layers of the models", "../models/src", "crate"),
         ("Layers of the simulator", "../models/src/simulation", "simulation"),
     ] {

@@ -14,7 +14,7 @@
 //!
 //! - Probes run during each fault and expectation of a schedule. During random faults, they run while the system claims
 //!   to survive those; in a storm, only once a fault has lasted a second. After a heal, they follow the outages that
-//!   last. The replay of a run from before release 0.8 has none.
+//!   last.
 //! - Probes leave out nodes that are down or paused. While all probes hang, a key that serves can go unseen.
 //! - A run with one client sends the probes through that client, so that no operations overlap. An outage then accuses
 //!   the system only after five failures, or after one long wait.

@@ -9,7 +9,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use quorate_client::wire::NodeId;
+use quorate_client::wire::{DATAGRAM_BYTES, Keys, NodeId, PeerLink};
+use quorate_core::protocol::{Ballot, DiskId, Envelope, GroupId, Index, Message, Report};
 use quorate_harness::faults::{
     Clock, Clocks, Command, CommandEffect, CrashRequest, Disks, Effect, Event, EventKind,
     HealLines, Kind, Membership, Options, OwnCommands, Processes, Run, RunClock, Schedule, Step,
@@ -41,18 +42,23 @@ pub(crate) fn options(count: u16, kinds: &[Kind]) -> Options {
     }
 }
 
-/// A packet as the proxy sees it without the key. It contains a promise to follow the receiver, and
-/// the acceptance of an entry from it.
-fn votes() -> Vec<u8> {
-    let mut packet = b"QRT\x03\x01".to_vec();
-    packet.extend([0; 29]);
-    packet.extend([46, 0, 2, 0, 0, 0, 0, 0]);
-    packet.extend([0; 46]);
-    packet.extend([19, 0, 7, 0, 0, 0, 0, 0]);
-    packet.extend([0; 11]);
-    packet.extend(1u64.to_le_bytes());
-    packet.extend([0; 16]);
-    packet
+const SECRET: &[u8] = b"secret";
+
+/// A packet with a promise to follow the receiver, and the acceptance of an entry from it.
+fn votes(from: NodeId, to: NodeId) -> Vec<u8> {
+    let mut link = PeerLink::new(&Keys::new(SECRET, 0, from, [to]), to, 1, DATAGRAM_BYTES);
+    let (ballot, none) = (Ballot::default(), Index(0));
+    let report = Report {
+        promised: ballot,
+        accepted_ballot: ballot,
+        accepted: none,
+        decided: none,
+        first: none,
+    };
+    for message in [Message::Promise(report), Message::Accepted { ballot, accepted: Index(1) }] {
+        link.message(&Envelope { group: GroupId(0), from, disk: DiskId(0), to, message });
+    }
+    link.transmit(Instant::now(), 1).next().expect("a packet").contents.to_vec()
 }
 
 /// A network of sockets, which stand for nodes, with the proxy between them.
@@ -72,6 +78,7 @@ impl Network {
             sockets.iter().map(|(id, socket)| (*id, address(socket))).collect();
         let proxy =
             Proxy::of_sockets(&nodes, 1, seed, Default::default()).expect("sockets on loopback");
+        proxy.secrets().add(SECRET, 0);
         Network { proxy, sockets, quiet_ms: u64::MAX }
     }
 
@@ -82,7 +89,7 @@ impl Network {
         for (from, socket) in &self.sockets {
             for (to, _) in self.sockets.iter().filter(|(to, _)| to != from) {
                 let address = self.proxy.address(Endpoint::Node(*from), *to);
-                socket.send_to(&votes(), address).expect("loopback takes it");
+                socket.send_to(&votes(*from, *to), address).expect("loopback takes it");
                 all += 1;
             }
         }

@@ -4,10 +4,9 @@
 //! of the first seeds tests the failover, and each workload has one. If `--seeds` is too small to
 //! include these, the search adds them, and prints their numbers. Among shards, the first shard runs them.
 //!
-//! `test.json` of a seed has a format from 6 to 9, which need at least release 0.5 to 0.8. Its
-//! field `search` has the style, the failover time and the patient clients, and each step of a
-//! storm has a `trigger`. The times of these steps do not count the waits for events, so the
-//! history has later times.
+//! In the `test.json` of a seed, the field `search` has the style, the failover time and the patient
+//! clients, and each step of a storm has a `trigger`. The times of these steps do not count the waits
+//! for events, so the history has later times.
 
 use fastrand::Rng;
 use quorate_harness::faults::{Needs, Pace, Schedule};
