@@ -26,7 +26,7 @@ pub(crate) fn lost_data(node: NodeId) -> String {
     format!("Delete nothing, and {}", replacement(node))
 }
 
-/// As [`lost_data`], for a node whose data may still exist in another place.
+/// As `lost_data`, for a node whose data may still exist in another place.
 pub fn wrong_directory(node: NodeId) -> String {
     format!(
         "If the directory on which {node} last voted still exists, start {node} on it. If it is \

@@ -1,7 +1,7 @@
 //! Keeps more writes than a cluster can decide out of its log, where they could no longer be refused. A leader has a
 //! throttle for its clients, and `quorate-etcd` one for its connections. The caller passes the time in.
 //!
-//! Writes beyond the [window] wait in a queue, from which each client gets an equal share of bytes. A write is
+//! Writes beyond the window wait in a queue, from which each client gets an equal share of bytes. A write is
 //! refused only if too little of its time is left, or if the memory of the queue is full.
 //!
 //! So a burst of writes or a short pause causes no errors. Slow syncs delay writes, but do not fill

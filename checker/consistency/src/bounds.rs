@@ -8,7 +8,7 @@ use crate::history::Rank;
 /// Limits for the search of one key. If one is exceeded, the verdict is *unknown*.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Maximum number of configurations to search; see [`search`](super::search).
+    /// Maximum number of configurations to search; see [`search`](crate::linearizability::search).
     pub configurations: u64,
     /// Maximum memory of the search, in bytes.
     pub memory_bytes: u64,

@@ -107,7 +107,8 @@ where
     tester.is_consistent()
 }
 
-#[cfg(all(test, feature = "stateright"))]
+#[cfg(feature = "stateright")]
+#[cfg(test)]
 mod tests {
     use super::*;
     use crate::history::{Action, Seen, Value, Values};

@@ -61,6 +61,7 @@ cases! {
     "main.txt" in Some(Project::empty("verify"));
     slow invalid_history_is_refused_with_its_line,
     quick files_in_other_encodings_are_named,
+    quick history_in_utf_16_with_a_mark_is_read,
     quick bad_arguments_are_254,
     quick write_error_names_the_file,
     quick options_for_single_operations_are_refused_for_transactions,

@@ -63,7 +63,7 @@ impl Table {
         table
     }
 
-    /// Returns the slot of a key, below [`SLOTS`].
+    /// Returns the slot of a key, below `SLOTS`.
     pub fn slot_of(&self, key: &[u8]) -> u32 {
         let hash = blake3::keyed_hash(&self.slot_key, key);
         let word = hash.as_bytes().first_chunk().expect("a hash has 32 bytes");

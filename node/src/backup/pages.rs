@@ -7,7 +7,7 @@
 //!
 //! With [`OF_LEASES`] instead, `from` is a number of leases to skip, 8, and a page has the id and the seconds of
 //! the next ones, 8 each. With both flags, `from` is a number of
-//! bytes to skip, 8, and a page has the next bytes of the [users](all_users).
+//! bytes to skip, 8, and a page has the next bytes of the users.
 //!
 //! With [`NUMBERED`], at any level, `from` is the number of a page of pairs, 8; the first has the number zero. So a
 //! client can request a page before it has the one before.
@@ -94,7 +94,7 @@ pub(crate) fn put_users(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
     page.extend(all_users(view).into_iter().skip(skipped as usize).take(BLOCK_BYTES));
 }
 
-/// Reads what [`put_leases`] has appended.
+/// Reads what `put_leases` has appended.
 pub fn leases(page: &[u8]) -> impl Iterator<Item = (LeaseId, u64)> {
     let pairs = page.as_chunks::<8>().0.as_chunks().0.iter();
     pairs.map(|[id, ttl_s]| (LeaseId(i64::from_le_bytes(*id)), u64::from_le_bytes(*ttl_s)))

@@ -22,7 +22,7 @@
 //!
 //! In addition to its groups, all clients together can fill at most 218 MiB of a node. For the
 //! limits of a group see [`Config`](crate::protocol::Config) and
-//! [`session::Limits`](crate::session::Limits).
+//! [`session::Limits`](quorate_core::session::Limits).
 
 use crate::wire::MESSAGE_BYTES_MAX;
 

@@ -178,7 +178,7 @@ fn files_are_read_in_every_encoding_of_windows() {
         for bytes in [&little[2..], b"\xe9"] {
             fs::write(&path, bytes).expect("own file");
             let refused = Cluster::load_for_node(&file).and(Cluster::load(&file));
-            let error = refused.err().expect("it is not text").to_string();
+            let error = refused.expect_err("it is not text").to_string();
             assert!(error.contains(name) && error.contains("line 1 is not text"), "{error}");
         }
         for bytes in [little, big, marked.into_bytes(), text.into_bytes()] {

@@ -59,7 +59,7 @@ pub(crate) fn copy_of_cluster(sample: &Path) -> TempDir {
     dir
 }
 
-/// Copies a sample, and restores what git does not keep: private modes, and the zeros of logs.
+/// Copies a sample, and restores what git does not keep: private modes, and the zeros at the end of each log.
 pub(crate) fn copy_of(sample: &Path) -> TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     copy(sample, dir.path());
@@ -76,10 +76,12 @@ fn copy(from: &Path, to: &Path) {
         }
         fs::copy(&from, &to).expect("it is ours");
         fs::set_permissions(&to, Permissions::from_mode(0o600)).expect("it is ours");
-        if entry.file_name().to_string_lossy().starts_with("wal-") {
-            let file = File::options().write(true).open(&to).expect("it is ours");
-            file.set_len(SEGMENT_BYTES).expect("zeros take no space");
-        }
+    }
+    let files = fs::read_dir(to).expect("it is ours").map(|entry| entry.expect("an entry"));
+    let logs = files.filter(|entry| entry.file_name().to_string_lossy().starts_with("wal-"));
+    if let Some(last) = logs.map(|entry| entry.path()).max() {
+        let file = File::options().write(true).open(last).expect("it is ours");
+        file.set_len(SEGMENT_BYTES).expect("zeros take no space");
     }
 }
 

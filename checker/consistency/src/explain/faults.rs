@@ -57,7 +57,6 @@ mod tests {
         let row = Row { process: 0, invoke: Rank(5), complete: Rank(7), call, result };
         let mut history = History { faults: faults.to_vec(), ..History::default() };
         nemesis::assign_roles(&mut history);
-        let around = faults_around(&history, &[row]).into_iter().map(|event| event);
-        assert_eq!(Vec::from_iter(around), [&faults[2], &faults[4], &faults[6]]);
+        assert_eq!(faults_around(&history, &[row]), [2, 4, 6].map(|at| &history.faults[at]));
     }
 }

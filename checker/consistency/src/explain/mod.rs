@@ -24,7 +24,6 @@ pub(crate) mod cycles;
 pub(crate) mod faults;
 pub(crate) mod lost;
 mod missed_write;
-pub(crate) mod model;
 pub(crate) mod proof_of_data;
 pub(crate) mod serial;
 pub(crate) mod timeline;

@@ -58,7 +58,7 @@ pub fn read_any(
     })
 }
 
-/// As [`read_any`], but keeps the operations as they are recorded, in [`Events::calls`](super::Events::calls).
+/// As [`read_any`], but keeps the operations as they are recorded, in [`History::calls`].
 pub fn read_calls(
     input: impl Read,
     format: Option<Format>,

@@ -57,7 +57,7 @@ pub enum Verdict<O, R> {
     /// The object is not linearizable: no legal order explains these calls. They are the call that
     /// cannot be placed, and the few that decide what it could have returned; or all calls up to it, if
     /// those few have an order, or a bound was exceeded before they were found. The calls that
-    /// built the state before them are left out; [`explain`] shows that state.
+    /// built the state before them are left out; [`explain`](crate::object::explain) shows that state.
     Invalid(Vec<Call<O, R>>),
     /// The search exceeded a bound. Or it found no order, but a [`SequentialSpec`] cannot list what an
     /// earlier indeterminate call may have done; see [`Deterministic`].

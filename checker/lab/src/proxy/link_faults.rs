@@ -21,7 +21,7 @@ pub struct LinkFaults {
     pub duplicate: u16,
     /// Probability that an old datagram of the link arrives again.
     pub replay: u16,
-    /// Probability that a datagram is held back until up to [`OVERTAKEN_MAX`] others have passed.
+    /// Probability that a datagram is held back until up to `OVERTAKEN_MAX` others have passed.
     pub reorder: u16,
     /// Probability that one bit of a datagram changes, or its end is cut off.
     pub corrupt: u16,

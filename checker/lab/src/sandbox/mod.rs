@@ -361,7 +361,7 @@ impl Host {
         Some(self.run_with_code(text, dir, timeout)?.map_err(|(_, why)| why))
     }
 
-    /// As [`Host::run_within`], but an error also has the exit code of the command, if it has exited.
+    /// As `Host::run_within`, but an error also has the exit code of the command, if it has exited.
     pub fn run_with_code(
         &self,
         text: &str,

@@ -442,7 +442,7 @@ mod tests {
         let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
         let text = Summary::read(store.path(), None).expect("a run").to_string();
-        let row = r"etcd: none  append       flags='--a\n--b' reads=serializable";
+        let row = r"etcd: none  append    flags='--a\n--b' reads=serializable";
         assert!(text.lines().nth(1).is_some_and(|line| line.ends_with(row)), "{text}");
     }
 

@@ -102,6 +102,14 @@ impl fmt::Display for Failure {
     }
 }
 
+impl Cause {
+    /// Returns why the nodes refuse this client, if that is the cause. Another attempt will not help.
+    pub fn mismatch(self) -> Option<Mismatch> {
+        let Cause::Refused(mismatch) = self else { return None };
+        Some(mismatch)
+    }
+}
+
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -302,7 +302,7 @@ mod tests {
     fn datagram_is_as_important_as_its_most_important_message() {
         let both = datagrams(vec![accept(b"v\x1b"), Message::Prepare { ballot: Ballot::NONE }]);
         let text =
-            r"prepare b-; accept b- 5..6, decided 2 [s3#4 put k=v\u{1b}]; stream bytes 0..77";
+            r"prepare b-; accept b- 5..6, decided 2 [s3#4 put k=v\u{1b}]; stream bytes 0..81";
         assert_eq!(dissect(&both), Importance::Notable.of(text));
     }
 

@@ -91,7 +91,7 @@ fn costly_ones<M: StateMachine>() -> [Named<Replica<M>>; 4] {
 
 // --- Invariants of one step --------------------------------------------------------------------
 
-/// The values of a replica that [`OF_A_STEP`] compares before and after a step.
+/// The values of a replica that `OF_A_STEP` compares before and after a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are those of `Status`")]
 pub struct Observed {

@@ -26,7 +26,7 @@ mod users;
 mod watches;
 
 /// The messages in their binary form. Their JSON form is ten times as much code.
-#[allow(clippy::all, dead_code, reason = "generated")]
+#[allow(clippy::all, dead_code, unreachable_pub, reason = "generated")]
 mod proto {
     include!(concat!(env!("OUT_DIR"), "/etcdserverpb.rs"));
 }

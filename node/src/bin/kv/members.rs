@@ -252,8 +252,7 @@ impl Operator<'_> {
             let node = NodeId(tag as u16);
             let cause =
                 if let Outcome::Indeterminate(cause) = outcome { Some(cause) } else { None };
-            let mismatch =
-                if let Some(Cause::Refused(mismatch)) = cause { Some(mismatch) } else { None };
+            let mismatch = cause.and_then(Cause::mismatch);
             self.mismatches.remove(&node);
             self.mismatches.extend(mismatch.map(|mismatch| (node, mismatch)));
             let is_silent = cause == Some(Cause::NoReply) || mismatch.is_some();

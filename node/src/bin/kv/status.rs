@@ -299,7 +299,7 @@ mod tests {
                 let phase = if group % 2 + 1 == node { "leader" } else { "follower" };
                 json!({
                     "group": group, "phase": phase, "connected": true, "decided": 100,
-                    "applied": 100 - 10 * (node - 1), "keys": 7, "sessions": 1, "snapshot": 50,
+                    "applied": 100 - 10 * (node - 1), "keys": 7, "sessions": 1, "snapshot": 50, "votes": true,
                     "snapshot_bytes": 12_345, "suspects": [],
                 })
             })

@@ -142,7 +142,7 @@ fn large_replies_are_bounded_and_one_client_leaves_room_for_the_next() {
         assert!(give_large(&mut clients, port, 100) > before, "client {port} gets nothing");
     }
     assert!(clients.replies.replied_bytes <= REPLY_BYTES_MAX);
-    let (modest, waiting_bytes) = (request(&mut clients, 100), clients.replies.replied_bytes);
+    let modest = request(&mut clients, 100);
     clients.reply(modest, 1, GroupId(0), ResponseBody::Busy);
     let mut turns = Vec::new();
     while turns.is_empty() || clients.has_replies() {
@@ -157,7 +157,11 @@ fn large_replies_are_bounded_and_one_client_leaves_room_for_the_next() {
     assert!(turns[0].1.contains(&address(100)), "small replies do not wait for large ones");
     let turn_bytes_max = FLUSH_BYTES + ONE_BYTES_MAX;
     assert!(turns.iter().all(|(bytes, _)| *bytes < turn_bytes_max * 11 / 10), "{turns:?}");
-    assert!(clients.replies.replied_bytes >= waiting_bytes, "they wait for their acknowledgements");
+    let waiting_bytes = clients.replies.replied_bytes;
+    assert!(waiting_bytes > REPLY_BYTES_MAX / 2, "large ones wait for their acknowledgements");
+
+    let streamed_bytes = clients.links[0].outbox.replied_bytes;
+    assert!(streamed_bytes > greedy / 2, "the rest were refusals");
 
     // With a new token, the client drops its stream.
     let place = admit(&mut clients, 0, 2, 0).expect("a new packet");
@@ -165,7 +169,11 @@ fn large_replies_are_bounded_and_one_client_leaves_room_for_the_next() {
     while clients.links[place].outbox.replied_bytes > 0 {
         sent(&mut clients);
     }
-    assert_eq!(clients.replies.replied_bytes, waiting_bytes - greedy, "there is room again");
+    assert_eq!(
+        clients.replies.replied_bytes,
+        waiting_bytes - streamed_bytes,
+        "there is room again"
+    );
 }
 
 #[test]

@@ -33,7 +33,9 @@ pub fn final_reads(history: &ObjectHistory, whole: &History, phase: FinalPhase) 
         return Finals { reads: inferred(history), are_missing: false };
     }
     let marked = hashbrown::HashSet::<(u64, u64)>::from_iter(marked.iter().copied());
-    let reads = super::completed(history, Function::Read).filter(|read| {
+    let reads =
+        [Function::Read, Function::Poll].map(|function| super::completed(history, function));
+    let reads = reads.into_iter().flatten().filter(|read| {
         events.line(read.invoke).is_some_and(|line| marked.contains(&(line.into(), read.process)))
     });
     let last = HashMap::<u64, Rank>::from_iter(reads.map(|read| (read.process, read.invoke)));
@@ -48,7 +50,7 @@ pub(super) fn inferred(history: &ObjectHistory) -> Vec<Rank> {
     for operation in history.operations.iter().chain(&history.failed) {
         let latest = last.entry(operation.process).or_insert(operation.invoke);
         *latest = operation.invoke.max(*latest);
-        if operation.action.function == Function::Add {
+        if matches!(operation.action.function, Function::Add | Function::Send) {
             let is_open = operation.is_indeterminate();
             quiet = quiet.max(Some(if is_open { operation.invoke } else { operation.complete }));
         }

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 pub(super) const NODE: NodeId = NodeId(1);
 /// The number of a request that fills only a part of a datagram.
-const SMALL: u64 = u64::MAX;
+const SMALL: u64 = 1 << 40;
 
 pub(super) struct End {
     pub keyring: Keyring,
