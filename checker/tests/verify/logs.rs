@@ -199,8 +199,11 @@ fn bytes_that_are_not_utf_8_are_refused_only_in_values() {
         assert_verdict(with_byte(text.clone(), "closed"), 2);
         assert_verdict(with_byte(text, "Hint"), 2);
     }
-    assert_refused(b"0\t:invoke\t:write\t\"\xe9\"\n", "1: invalid UTF-8");
-    assert_refused(b"INFO  jepsen.util - 0\t:invoke\t:write\t\"\xe9\"\n", "1: invalid UTF-8");
+    assert_refused(b"0\t:invoke\t:write\t\"\xe9\"\n", "1: this line is not text");
+    assert_refused(
+        b"INFO  jepsen.util - 0\t:invoke\t:write\t\"\xe9\"\n",
+        "1: this line is not text",
+    );
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::io;
 
 use quorate_terminal::printable::printable;
 use quorate_terminal::shortened;
+use quorate_terminal::text::NotText;
 
 use quorate_terminal::without_middle;
 
@@ -23,6 +24,10 @@ pub enum ReadError {
 }
 
 impl ReadError {
+    pub(super) fn not_text(line: u64) -> ReadError {
+        ReadError::malformed(line, format!("this line is not text; {}", NotText::REMEDY))
+    }
+
     /// `why` may quote any input: it is shortened and made printable.
     #[doc(hidden)]
     pub fn malformed(line: u64, why: impl Into<String>) -> ReadError {

@@ -7,7 +7,6 @@ use super::event::{Arena, Datum, Event};
 use super::intake::Intake;
 use super::window::Window;
 use super::{History, Pairing, Skew, edn, etcd, gzip, jsonl, log, sessions, table, text};
-use quorate_terminal::text::NotText;
 
 /// The format of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -82,13 +81,15 @@ fn read_contents(
     // Without a mark, the parsers check the UTF-8 in place, and the size of the file does not matter.
     if quorate_terminal::text::has_mark(window.unread()) {
         let bytes = window.rest()?;
-        let not_text = |NotText { line }| {
-            ReadError::malformed(line as u64, format!("it is not text; {}", NotText::REMEDY))
-        };
-        let text = quorate_terminal::text::decode(&bytes).map_err(not_text)?;
+        let text = quorate_terminal::text::decode(&bytes)
+            .map_err(|error| ReadError::not_text(error.line as u64))?;
         return read_text(Window::new(&mut text.as_bytes()), format, intake);
     }
-    read_text(window, format, intake)
+    let has_zero = window.unread().iter().take_while(|byte| **byte != b'\n').any(|byte| *byte == 0);
+    read_text(window, format, intake).map_err(|error| match error {
+        ReadError::Malformed { .. } if has_zero => ReadError::not_text(1),
+        error => error,
+    })
 }
 
 fn read_text(

@@ -59,7 +59,7 @@ pub(super) fn read(
         line += memchr::memchr_iter(b'\n', &text[counted..at]).count() as u64;
         counted = at;
         let malformed = |why: String| ReadError::malformed(line, why);
-        if !reader.read_record(&mut row).map_err(|_| malformed(String::from("invalid UTF-8")))? {
+        if !reader.read_record(&mut row).map_err(|_| ReadError::not_text(line))? {
             return Ok(());
         }
         let raw = &text[at..(reader.position().byte() as usize).max(at)];

@@ -167,8 +167,7 @@ pub(super) fn valid_text(bytes: &[u8], line: u64) -> Result<&str, ReadError> {
             return Ok(std::str::from_utf8(valid).expect("it is valid up to here"));
         }
         let line = line + memchr_iter(b'\n', valid).count() as u64;
-        let column = valid.len() - whole_lines(valid).unwrap_or(0) + 1;
-        Err(ReadError::malformed(line, format!("invalid UTF-8 at byte {column} of the line")))
+        Err(ReadError::not_text(line))
     })
 }
 
@@ -194,11 +193,8 @@ impl<'a> Line<'a> {
     /// The line as text, without a carriage return at its end.
     #[inline]
     pub(super) fn text(&self) -> Result<&'a str, ReadError> {
-        let text =
-            self.text.map_or_else(|| std::str::from_utf8(self.bytes), Ok).map_err(|error| {
-                let why = format!("invalid UTF-8 at byte {} of the line", error.valid_up_to() + 1);
-                ReadError::malformed(self.number, why)
-            })?;
+        let text = self.text.map_or_else(|| std::str::from_utf8(self.bytes), Ok);
+        let text = text.map_err(|_| ReadError::not_text(self.number))?;
         Ok(text.strip_suffix('\r').unwrap_or(text))
     }
 }

@@ -72,7 +72,8 @@ impl FaultFile {
         let name = file.display().to_string();
         let unreadable =
             |error| format!("--faults {name}: {error}; name a file with [faults.NAME] tables");
-        let text = fs::read(file).and_then(decode).map_err(unreadable)?;
+        let text = decode(fs::read(file).map_err(unreadable)?);
+        let text = text.map_err(|error| format!("--faults {name}: {error}"))?;
         let Written { leader, faults } = parse_toml(&name, &text)?;
         if faults.is_empty() {
             return Err(format!(
