@@ -222,11 +222,9 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
 
 /// Reads a PEM file. Here and below, an error is a line for the user.
 fn read_file(file: &Path) -> Result<Vec<u8>, String> {
-    match quorate_terminal::text::read(file) {
-        Ok(text) => Ok(text.into_bytes()),
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            Err(format!("{}: it is not text; give a file in the format PEM", file.display()))
-        }
+    // It stays bytes: beside its blocks, OpenSSL writes names in other encodings.
+    match std::fs::read(file) {
+        Ok(pem) => Ok(pem.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&pem).to_vec()),
         Err(error) => Err(format!(
             "{}: cannot be read: {error}; check the path and its rights",
             file.display()

@@ -130,7 +130,9 @@ async fn only_clients_of_the_trusted_authority_are_served_also_after_it_changes(
     let (dir, [first, second]) = (tempfile::tempdir().unwrap(), ["first", "second"].map(authority));
     // As an editor on Windows saves them.
     let write = |name: &str, pem: String| {
-        fs::write(dir.path().join(name), format!("\u{feff}{}", pem.replace('\n', "\r\n"))).unwrap()
+        let saved = format!("\u{feff}{}", pem.replace('\n', "\r\n"));
+        fs::write(dir.path().join(name), [saved.as_bytes(), b"friendlyName: M\xfcller\n"].concat())
+            .unwrap()
     };
     let install = |authority: &Authority| {
         let (own, key) = issue(authority);
