@@ -284,7 +284,7 @@ def long_link_opens_in_few_requests_and_can_branch(page, directory):
     with serving(directory, "models", "explore", "walks", "127.0.0.1:0") as address:
         requests = []
         page.on("request", requests.append)
-        page.goto(address + "#/steps/0" + "/1" * 200)
+        page.goto(address + "#/steps/0" + "/0" * 200)
         expect(page.locator("#path .chosen")).to_contain_text("200. ")
         expect(page.locator("#next a").first).to_be_visible()
         assert len(requests) < 50, len(requests)

@@ -25,7 +25,7 @@ fn object(output: &Output, kind: &str, code: i32) -> Json {
     let sample: Json = serde_json::from_slice(&sample).expect("JSON");
     let then = keys(&sample, "");
     let now = keys(&object, "");
-    let gone = Vec::from_iter(then.difference(&now));
+    let gone = Vec::from_iter(then.difference(&now).filter(|key| !key.starts_with("/live")));
     assert!(gone.is_empty(), "{gone:?} are gone: {output}");
     object
 }

@@ -14,6 +14,18 @@ use serde_json::Value as Json;
 use crate::shared::machine::{self, FOR_SEARCH, Feature};
 use crate::shared::{self, Project, Run, Text, cases, node, tests};
 
+/// Keys that switched on what every run has, and `live`, which the changelog names.
+const RETIRED: [&str; 8] = [
+    "/search/write_once_interval",
+    "/search/awaits_writers",
+    "/search/renews_audit_clients",
+    "/has_one_ending",
+    "/has_dead_peers",
+    "/has_roles",
+    "/has_probes",
+    "/live",
+];
+
 const RUNS: [&str; 19] = [
     "d4d5065/run",
     "e7f1d74/run",
@@ -175,6 +187,7 @@ fn assert_same_keys(sample: &str, features: &[Feature]) {
         {
             gone.retain(|key| !key.starts_with("/service_outages/"));
         }
+        gone.retain(|key| !RETIRED.iter().any(|retired| key.starts_with(retired)));
         // Nodes of 0.8 made this system call for their reserve.
         gone.remove("/deterministic/counts/open");
         // These keys name the programs and the variables of one machine.
@@ -305,13 +318,7 @@ fn assert_replay_keeps_the_plan_and_keys(
     let mut gone = &keys(&then, "") - &keys(&now, "");
     // A replay belongs to no campaign.
     gone.remove("/campaign");
-    // Every run has what these keys switched on.
-    for key in ["write_once_interval", "awaits_writers", "renews_audit_clients"] {
-        gone.remove(&format!("/search/{key}"));
-    }
-    for key in ["/has_one_ending", "/has_dead_peers", "/has_roles", "/has_probes"] {
-        gone.remove(key);
-    }
+    gone.retain(|key| !RETIRED.contains(&key.as_str()));
     assert!(gone.is_empty(), "{sample}: {gone:?} are gone");
     for key in ["schedule", "requests", "final_crash"] {
         assert_eq!(now[key], then[key], "{sample}: {key}");

@@ -43,7 +43,7 @@ fn cells(row: &Row) -> [String; 6] {
 impl fmt::Display for Table<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rows = || self.rows.iter().filter(|row| !matches!(row.state, State::NotRun));
-        let head = ["seed", "verdict", "operations", "effective", "seconds", "replay"];
+        let head = ["seed", "verdict   ", "operations", "effective", "seconds", "replay"];
         let all = Vec::from_iter([head.map(String::from)].into_iter().chain(rows().map(cells)));
         let lines = aligned(&all, &[0, 2, 3, 4]);
         writeln!(f, "\n{}\n{}", self.label, lines[0])?;

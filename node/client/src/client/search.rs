@@ -36,6 +36,8 @@ pub(super) struct Search {
     /// Whether a chain of redirects was too long.
     has_circled: bool,
     late_redirect: LateRedirect,
+    /// The node whose late token has made the timeout grow. It is tried next.
+    challenger: Option<NodeId>,
     until: Instant,
     deadline: Instant,
     wait: Duration,
@@ -102,6 +104,7 @@ impl Search {
             tried: Vec::new(),
             has_circled: false,
             late_redirect: LateRedirect::None,
+            challenger: None,
             until: now,
             deadline,
             wait: (latency * 3).max(WAIT).min(half),
@@ -164,11 +167,13 @@ impl Search {
     }
 
     /// Notes that a node has sent a new token. If that took longer than the longest timeout, the timeout grows further.
-    /// Otherwise each token would arrive after the search has gone on, and be outdated when it returns.
+    /// Otherwise each token would arrive after the search has gone on, and be outdated when it returns. The search
+    /// then returns to that node at once, or it would wait even longer at each dead one.
     pub(super) fn note_challenge(&mut self, node: NodeId) {
         let is_late = node != self.target && self.unresponsive.is_some();
         if is_late && (WAIT_MAX..DISTANT_WAIT_MAX).contains(&self.wait) {
             self.wait = (self.wait * 2).min(DISTANT_WAIT_MAX);
+            self.challenger = Some(node);
         }
         self.note_alive(node);
     }
@@ -205,6 +210,9 @@ impl Search {
             self.first_timeout.get_or_insert(self.wait);
             self.unresponsive = Some((self.target, now));
             self.next = self.after(self.target);
+            if let Some(challenger) = self.challenger.take().filter(|node| *node != self.target) {
+                self.next = challenger;
+            }
             self.wait = grown(self.wait);
             if let LateRedirect::To(leader) = self.late_redirect {
                 self.late_redirect = LateRedirect::Followed;
@@ -369,6 +377,19 @@ mod tests {
 
     fn search(now: Instant) -> Search {
         Search::new(NODES.into(), N1, Duration::ZERO, now, now + Duration::from_secs(5))
+    }
+
+    #[test]
+    fn node_with_a_late_token_is_tried_before_the_other_silent_ones() {
+        let now = Instant::now();
+        let mut search = Search::new(NODES.into(), N1, WAIT_MAX / 2, now, now + 20 * WAIT_MAX);
+        search.time_out(search.until());
+        assert_eq!(search.target(), N2);
+        search.note_challenge(N1);
+        search.time_out(search.until());
+        assert_eq!(search.target(), N1);
+        search.time_out(search.until());
+        assert_eq!(search.target(), N3, "the round goes on");
     }
 
     fn redirected(search: &mut Search, to: Option<NodeId>, now: Instant) -> Step {
