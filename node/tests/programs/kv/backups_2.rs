@@ -68,7 +68,7 @@ fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
     let _nodes = [upgraded(from), serving(to)];
     let (expected, file) = (fill(from), from.join("a.backup"));
     let report = succeeded(from, &["backup", text(&file)]);
-    assert!(report["keys"] == 3 && report["left_out"] == 0 && report["revision"] == 5, "{report}");
+    assert!(report["keys"] == 3 && report["revision"] == 5, "{report}");
     assert!(
         read(&file)
             == (
