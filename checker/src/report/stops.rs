@@ -26,9 +26,14 @@ pub(super) fn of(faults: &[FaultRecord], end_ns: u64) -> Vec<Stop> {
     for fault in faults {
         let healed_ns = fault.healed.unwrap_or(end_ns);
         let Some(struck) = &fault.struck else {
-            let (from_ns, to_ns, is_pause) = (fault.started, healed_ns, fault.kind == PAUSE);
+            let is_pause = fault.kind == PAUSE;
             let nodes = upgrade::stopped_nodes(fault).into_iter();
-            stops.extend(nodes.map(|node| Stop { node, from_ns, to_ns, is_pause }));
+            stops.extend(nodes.map(|node| Stop {
+                node,
+                from_ns: fault.started,
+                to_ns: healed_ns,
+                is_pause,
+            }));
             continue;
         };
         for (at, Phase { from_ns, nodes, effect }) in struck.phases.iter().enumerate() {

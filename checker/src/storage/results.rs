@@ -264,7 +264,7 @@ impl Results {
     }
 
     /// The restarts before the final reads that preceded the failure of the run in `dir`, each with its time. They
-    /// are no faults of the schedule, but may have caused the failure as well.
+    /// are not faults of the schedule, but may have caused the failure as well.
     pub(crate) fn restarts_before_failure(&self, dir: &RunDir) -> Vec<String> {
         let restarts = match &self.final_restarts {
             Some(all) => all.iter().map(|(ns, restart)| (*ns, restart.to_string())).collect(),

@@ -1,4 +1,4 @@
-//! The announcement with which a node tells its peers that it lacks room, or has room again.
+//! The announcement with which a node informs its peers that it lacks room, or has room again.
 
 use super::frame::{Head, kind};
 use crate::bytes::Reader;

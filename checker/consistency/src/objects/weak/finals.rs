@@ -28,7 +28,7 @@ pub struct Finals {
 
 /// Of the reads that are marked `final?`, returns the last successful one of each process.
 pub fn final_reads(history: &ObjectHistory, whole: &History, phase: FinalPhase) -> Finals {
-    let (events, marked) = (&whole.events, &whole.notes.finals);
+    let marked = &whole.notes.finals;
     if marked.is_empty() && phase == FinalPhase::Certain {
         return Finals { reads: inferred(history), are_missing: false };
     }
@@ -36,7 +36,10 @@ pub fn final_reads(history: &ObjectHistory, whole: &History, phase: FinalPhase) 
     let reads =
         [Function::Read, Function::Poll].map(|function| super::completed(history, function));
     let reads = reads.into_iter().flatten().filter(|read| {
-        events.line(read.invoke).is_some_and(|line| marked.contains(&(line.into(), read.process)))
+        whole
+            .events
+            .line(read.invoke)
+            .is_some_and(|line| marked.contains(&(line.into(), read.process)))
     });
     let last = HashMap::<u64, Rank>::from_iter(reads.map(|read| (read.process, read.invoke)));
     let mut reads = Vec::from_iter(last.into_values());

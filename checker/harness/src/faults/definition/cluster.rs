@@ -13,7 +13,7 @@ pub trait Cluster: Processes + Disks + Clocks + Membership + OwnCommands {}
 
 impl<C: Processes + Disks + Clocks + Membership + OwnCommands> Cluster for C {}
 
-/// Ends, stops and starts the processes of nodes, and tells their state.
+/// Ends, stops and starts the processes of nodes, and reports their state.
 ///
 /// A signal for a node that has no process fails with [`io::ErrorKind::NotConnected`]. The fault then has
 /// no effect on that node, and the plan goes on: the node may be slow to start, or may have crashed, which
